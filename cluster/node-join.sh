@@ -37,13 +37,16 @@ for number in "$@"; do
   home=$node_home-$number
   mkdir -p "$home"
   if [ ! -d "$home/containerd" ]; then   # the same layers once more cost nothing: nobody writes to them
-    rm -rf "$home/containerd.new"; cp -al "$node_home/containerd" "$home/containerd.new"
+    # In one piece only while no container comes or goes there.
+    until rm -rf "$home/containerd.new"; cp -al "$node_home/containerd" "$home/containerd.new" 2>/dev/null; do
+      [ $SECONDS -lt 120 ] || die "$node_home/containerd never stays as it is"; sleep 1
+    done
     find "$home/containerd.new" -maxdepth 2 -name '*.db' -printf '%P\0' | (cd "$node_home/containerd" && xargs -0 cp --parents --remove-destination -t "$home/containerd.new")
     mv "$home/containerd.new" "$home/containerd"
   fi
   NODE_NUMBER=$number spawn "node$number" "$here/apart.sh" "node$number" "$here/node-join.sh" --inside
   read -r pid _ <"$dir/run/node$number.pid"
-  until child=$(pgrep -P "$pid") && [ "$(readlink "/proc/$child/ns/net")" != "$(readlink /proc/self/ns/net)" ]; do sleep 0.05; done
+  until child=$(pgrep -P "$pid") && net=$(readlink "/proc/$child/ns/net") && [ "$net" != "$(readlink /proc/self/ns/net)" ]; do sleep 0.05; done
   ip link delete "$lan$number" 2>/dev/null || true
   ip link add "$lan$number" master "$lan" up type veth peer name eth0 netns "$child"
   ip route replace "10.88.$((number - 1)).0/24" via "10.89.0.$number"

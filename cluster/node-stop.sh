@@ -9,7 +9,14 @@ dir=$(cluster_dir "$node_cluster")
 mkdir -p "$dir/run"
 if [ "$mode" != --leftovers ]; then "$here/node-join.sh" --off {2..9}; fi
 ip link delete "$lan" 2>/dev/null || true
-end 15 kubelet kube-proxy coredns
+ip netns delete oso-outside 2>/dev/null || true   # of gateway.sh
+rm -rf /etc/netns/oso-outside
+end 15 gateway policies kubelet kube-proxy coredns
+# What policies.sh has shut stays shut for the addresses of Pods, which others have next.
+if iptables -S FORWARD | grep -q KUBE-ROUTER; then
+  iptables-save -t filter | grep -vE 'KUBE-(ROUTER|POD-FW|NWPLCY)-' | iptables-restore -T filter
+  for set in $(ipset list -n | grep -E '^(inet6:)?KUBE-(SRC|DST)-'); do ipset destroy "$set"; done
+fi
 
 # Containers: runc keeps the state of ours in a folder of our own; the shims name our socket.
 runc_root=$containerd_run/runc/k8s.io

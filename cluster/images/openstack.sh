@@ -15,11 +15,15 @@ cp "$("$here/../uv.sh")" "$work/root/tmp/uv"
 chroot "$work/root" env DEBIAN_FRONTEND=noninteractive sh -eu <<'S'
 printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d; chmod 755 /usr/sbin/policy-rc.d
 apt-get -qq -o Acquire::Retries=3 update
-apt-get -qq -y -o Acquire::Retries=3 -o APT::Install-Recommends=false -o DPkg::Use-Pty=0 install gcc libc6-dev libpcre2-dev python3-dev
+apt-get -qq -y -o Acquire::Retries=3 -o APT::Install-Recommends=false -o DPkg::Use-Pty=0 install gcc libc6-dev libpcre2-dev libssl-dev python3-dev
 venv=/var/lib/kolla/venv
 export UV_CACHE_DIR=/wheels UV_LINK_MODE=copy UV_HTTP_TIMEOUT=120
 /tmp/uv venv --quiet --no-project --system-site-packages --python /usr/bin/python3 "$venv"
-/tmp/uv pip install --quiet --python "$venv/bin/python3" --no-deps --compile-bytecode --requirement /tmp/wanted uwsgi==2.0.31
+install() { /tmp/uv pip install --quiet --python "$venv/bin/python3" --no-deps --compile-bytecode "$@"; }
+install --requirement /tmp/wanted uwsgi==2.0.31
+# One from before was made without TLS.
+"$venv/bin/uwsgi" --help | grep -q https-socket || { /tmp/uv cache clean --quiet uwsgi; install --reinstall uwsgi==2.0.31; }
+"$venv/bin/uwsgi" --help | grep -q https-socket
 # of each service's /etc what its package has, as Kolla does
 for name in barbican glance keystone neutron nova placement; do
   mkdir -p "/etc/$name"
