@@ -15,7 +15,12 @@ import { shareOf, tellShare } from '../test/support/share.ts';
 import { startRealCluster } from '../test/support/real-cluster.ts';
 
 const { values } = parseArgs({
-  options: { clouds: { type: 'string', default: '20' }, runs: { type: 'string', default: '3' } },
+  options: {
+    clouds: { type: 'string', default: '20' },
+    runs: { type: 'string', default: '3' },
+    /** `HA`: three of all that holds state, and two of each API. */
+    availability: { type: 'string' },
+  },
 });
 const jobs = [
   'db-create',
@@ -122,7 +127,7 @@ async function apply(namespace: string): Promise<void> {
     apiVersion: `${group}/${version}`,
     kind,
     metadata: { namespace, name: 'cloud' },
-    spec: { ovnNetwork: {}, nova: { virtType: 'fake' } },
+    spec: { availability: values.availability, ovnNetwork: {}, nova: { virtType: 'fake' } },
   });
 }
 

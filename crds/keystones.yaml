@@ -85,12 +85,11 @@ spec:
                 release:
                   description: "Release of OpenStack whose images are run. Default: what exists stays at its release; what is new is of 2026.1."
                   type: string
-                  maxLength: 8
-                  x-kubernetes-validations:
-                    - rule: self.matches(r'^[0-9]{4}\.[12]$')
-                      message: write a release as year and half-year in quotes, such as "2026.1"
-                    - rule: "!self.matches(r'^[0-9]{4}\\.[12]$') || self in ['2025.1', '2025.2', '2026.1', '2026.2']"
-                      message: "this version runs OpenStack 2025.1, 2025.2, 2026.1, 2026.2: write one of these, or leave release out"
+                  enum:
+                    - "2025.1"
+                    - "2025.2"
+                    - "2026.1"
+                    - "2026.2"
                 resources:
                   x-kubernetes-validations:
                     - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
@@ -204,6 +203,34 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: "write the name of a Memcached in this namespace: a letter, then a-z, 0-9 and -, such as memcached"
+                publicEndpoint:
+                  description: "Where users reach the API from outside of the cluster, by a proxy of yours: it stands in the catalog. Default: where services reach it."
+                  type: string
+                  maxLength: 255
+                  x-kubernetes-validations:
+                    - rule: self.matches(r'^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$')
+                      message: write a URL without the version and without / at its end, such as https://glance.cloud.example.org
+                tls:
+                  description: "TLS of the API. Default: none."
+                  type: object
+                  properties:
+                    caSecretName:
+                      type: string
+                      maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: "write the name of a Secret in this namespace: a-z, 0-9, - and ., such as my-own"
+                      description: "A Secret with an authority, as cert-manager makes it (`tls.crt`, `tls.key`): it signs the certificate of the API."
+                    mode:
+                      default: Required
+                      description: "Optional: the API answers with TLS and without, and others call it without. Preferred: they call it with TLS. Required: it answers to nothing else."
+                      type: string
+                      enum:
+                        - Optional
+                        - Preferred
+                        - Required
+                  required:
+                    - caSecretName
                 database:
                   description: The database user of this service.
                   default: {}
@@ -251,43 +278,24 @@ spec:
                     type: object
                     x-kubernetes-validations:
                       - rule: has(self.value) != has(self.values)
-                        message: "this option needs either value or values: write one of them"
                         messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' needs either value or values: write one of them'"
-                      - rule: "!has(self.values) || self.key in ['alias', 'forward_bridge_interface', 'notification_opt_out', 'pci_alias', 'reserved_huge_pages', 'service_provider', 'vmware_datastores'] || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
-                        message: "this option stands in a file once: write value instead of values"
+                      - rule: "!has(self.values) || ' notification_opt_out '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
                         messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' stands in a file once: write value instead of values'"
-                      - rule: "!(self.key in ['access_key', 'access_secret', 'access_token', 'admin_token', 'application_credential_secret', 'approle_role_id', 'approle_secret_id', 'asyncio_connection', 'asyncio_slave_connection', 'authorization_code', 'backend_argument', 'cinder_store_application_credential_id', 'cinder_store_application_credential_secret', 'cinder_store_password', 'client_secret', 'code', 'connection', 'connection_string', 'consumer_key', 'consumer_secret', 'fixed_key', 'ha_vrrp_auth_password', 'hmac_keys', 'host_password', 'idp_otp_key', 'invalid_password_hash_secret_key', 'kek', 'login', 'memcache_password', 'memcache_secret_key', 'metadata_encryption_key', 'metadata_proxy_shared_secret', 'nss_password', 'oauth2_client_secret', 'passcode', 'password', 'redis_password', 'root_token_id', 's3_store_access_key', 's3_store_secret_key', 'slave_connection', 'ssl_client_key_password', 'swift_store_application_credential_id', 'swift_store_application_credential_secret', 'swift_store_key', 'swift_store_user', 'token', 'transport_url', 'vmware_server_password'])"
-                        message: "this option is a credential, which everybody who may read this resource would read: leave it out, and use the fields of the spec that name a Secret"
+                      - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url invalid_password_hash_secret_key '.contains(' ' + self.key + ' '))"
                         messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is a credential, which everybody who may read this resource would read: leave it out, and use the fields of the spec that name a Secret'"
-                      - rule: "!(self.key in ['access_token_endpoint', 'api_servers', 'auth_endpoint', 'auth_uri', 'auth_url', 'barbican_endpoint', 'cinder_api_insecure', 'cinder_endpoint_template', 'cinder_store_auth_address', 'cloud_connector_url', 'connection_parameters', 'connection_uri', 'debug_middleware', 'device_authorization_endpoint', 'discovery_endpoint', 'endpoint', 'endpoint_override', 'endpoint_template', 'host_ip', 'http_proxy_information', 'https_insecure', 'identity_provider_url', 'idp_metadata_path', 'injected_network_template', 'insecure', 'live_migration_uri', 'memcache_servers', 'memcached_servers', 'nova_metadata_host', 'nova_metadata_insecure', 'oauth2_endpoint', 'otlp_endpoint', 'ovn_nb_connection', 'ovn_sb_connection', 'ovsdb_connection', 'public_endpoint', 'redirect_host', 'redirect_uri', 'redis_sentinels', 'redis_server', 's3_store_host', 'service_provider_endpoint', 'sso_callback_template', 'swift_store_auth_address', 'swift_store_auth_insecure', 'swift_store_config_file', 'swift_store_endpoint', 'tls_req_cert', 'trusted_dashboard', 'vault_url', 'vendordata_dynamic_targets', 'vendordata_jsonfile_path', 'verify_ssl', 'vmware_api_insecure', 'vmware_insecure', 'vmware_server_host', 'worker_self_reference_url', 'www_authenticate_uri'] || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/web|designate/url|dogtag_plugin/dogtag_host|kmip_plugin/host|ldap/url)$'))"
-                        message: "this option decides who is given passwords, tokens or files of the service: leave it out, and name the resources that it is to use in the spec"
+                      - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri debug_middleware idp_metadata_path sso_callback_template tls_req_cert trusted_dashboard public_endpoint '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(ldap/url)$'))"
                         messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides who is given passwords, tokens or files of the service: leave it out, and name the resources that it is to use in the spec'"
-                      - rule: "!(self.key in ['additional_primary_auth_methods', 'admin_project_domain_name', 'admin_project_name', 'admin_role', 'allow_anonymous_access', 'allow_insecure_admin_trust_cross_project_credentials_access', 'allow_insecure_application_credential_trust_escalation', 'assertion_prefix', 'auth_strategy', 'delay_auth_decision', 'disable_deep_image_inspection', 'enforce_new_defaults', 'enforce_scope', 'http_basic_auth_user_file', 'issuer_attribute', 'oauth2_authn_methods', 'oauth2_cert_dn_mapping_id', 'policy_default_rule', 'policy_dirs', 'policy_file', 'prohibited_implied_role', 'property_protection_file', 'remote_id_attribute', 'server_listen', 'service_token_roles', 'service_token_roles_required', 'show_multiple_locations', 'trusted_issuer', 'vmdk_allowed_types'] || (self.section + '/' + self.key).matches('(?i)^(auth/methods|keystone_authtoken/service_type|paste_deploy/flavor)$'))"
-                        message: "this option decides who is let in, and to what: leave it out, and give roles to users in Keystone"
+                      - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required additional_primary_auth_methods admin_project_domain_name admin_project_name allow_insecure_admin_trust_cross_project_credentials_access allow_insecure_application_credential_trust_escalation assertion_prefix issuer_attribute oauth2_authn_methods oauth2_cert_dn_mapping_id prohibited_implied_role remote_id_attribute trusted_issuer '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type|auth/methods)$'))"
                         messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides who is let in, and to what: leave it out, and give roles to users in Keystone'"
-                      - rule: "!(self.key in ['api_class', 'api_extensions_path', 'api_paste_config', 'available_filters', 'backdoor_port', 'backdoor_socket', 'capabilities', 'config_dir', 'config_file', 'config_source', 'core_plugin', 'dhcp_driver', 'dnsmasq_config_file', 'domain_config_dir', 'group', 'hbaapi_lib_path', 'helper_command', 'images_rbd_ceph_conf', 'kill_scripts_path', 'library_path', 'log_config', 'log_config_append', 'mkisofs_cmd', 'network_scheduler_driver', 'proxies', 'pybasedir', 'pydev_worker_debug_host', 'pydev_worker_debug_port', 'python_interpreter', 'quobyte_client_cfg', 'quota_driver', 'rbd_ceph_conf', 'rbd_store_ceph_conf', 'root_helper', 'root_helper_daemon', 'rootwrap_config', 'router_scheduler_driver', 'sql_pool_class', 'user', 'virt_mkfs', 'weight_classes', 'xmlsec1_binary'] || (self.section + '/' + self.key).matches('(?i)^(auth/application_credential|auth/ec2credential|auth/external|auth/mapped|auth/oauth1|crypto/namespace|key_manager/backend|remote_debug/host|remote_debug/port|secretstore/namespace)$'))"
-                        message: "this option decides what code or command is run, or with whose rights: leave it out, and build what you need into the image"
+                      - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user domain_config_dir xmlsec1_binary '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(auth/application_credential|auth/ec2credential|auth/external|auth/mapped|auth/oauth1)$'))"
                         messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides what code or command is run, or with whose rights: leave it out, and build what you need into the image'"
-                      - rule: "!(self.key in ['cpu_power_management', 'cpu_power_management_strategy', 'device_spec', 'images_volume_group', 'inject_partition', 'passthrough_whitelist', 'pci_passthrough_whitelist', 'pmem_namespaces', 'rng_dev_path'])"
-                        message: "this option takes for servers what is the node’s own, or changes the node for everybody on it: leave it out, and have the owner of the nodes prepare them"
-                        messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' takes for servers what is the node’s own, or changes the node for everybody on it: leave it out, and have the owner of the nodes prepare them'"
-                      - rule: "!(self.key in ['logging_context_format_string', 'logging_debug_format_suffix', 'logging_default_format_string', 'logging_exception_prefix'])"
-                        message: "this option decides how the lines of the log are written, and a password that is cut there is not known for one and is shown: leave it out"
+                      - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                         messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides how the lines of the log are written, and a password that is cut there is not known for one and is shown: leave it out'"
-                      - rule: "!(self.key in ['auth_plugin', 'auth_section', 'auth_type', 'bind_host', 'bind_port', 'compute_driver', 'default_backend', 'default_domain_id', 'default_domain_name', 'default_store', 'domain_id', 'domain_name', 'enabled_backends', 'enabled_crypto_plugins', 'enabled_secretstore_plugins', 'filesystem_store_datadir', 'filesystem_store_datadirs', 'host_href', 'instances_path', 'key_repository', 'lock_path', 'max_active_keys', 'mechanism_drivers', 'memcache_security_strategy', 'metadata_listen', 'metadata_listen_port', 'node_staging_uri', 'novncproxy_host', 'novncproxy_port', 'osapi_compute_listen', 'osapi_compute_listen_port', 'ovn_metadata_enabled', 'project_domain_id', 'project_domain_name', 'project_id', 'project_name', 'rabbit_quorum_queue', 'rabbit_transient_quorum_queue', 'region_name', 'service_metadata_proxy', 'state_path', 'stores', 'system_scope', 'tempdir', 'tenant_id', 'tenant_name', 'trust_id', 'user_domain_id', 'user_domain_name', 'user_id', 'user_name', 'username', 'virt_type'] || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host|credential/provider|receipt/provider|token/provider)$'))"
-                        message: "this option is set by the operator, whose other parts rely on it: leave it out, and use the field of the spec for it if there is one"
+                      - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username key_repository max_active_keys '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(credential/provider|receipt/provider|token/provider)$'))"
                         messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is set by the operator, whose other parts rely on it: leave it out, and use the field of the spec for it if there is one'"
-                      - rule: "!(self.key in ['external_dns_driver', 'firewall_driver', 'interface_driver', 'ipam_driver', 'service_plugins']) || !has(self.value) || self.value.matches('^[^.]*$')"
-                        message: "this option decides what code is run: write the short names that the service has for its own, such as trunk, and no path"
-                        messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides what code is run: write the short names that the service has for its own, such as trunk, and no path'"
                       - rule: "!self.key.matches('[A-Z]')"
-                        message: "this option is read by no service, whose options have small letters only: write it so"
                         messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is read by no service, whose options have small letters only: write it so'"
-                      - rule: "!(self.section in ['constructor', 'hasOwnProperty', 'isPrototypeOf', 'propertyIsEnumerable', 'toLocaleString', 'toString', 'valueOf'])"
-                        message: "this option is in a section that no service has: write one of its documented sections, such as DEFAULT"
-                        messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is in a section that no service has: write one of its documented sections, such as DEFAULT'"
                       - rule: "!(self.key in ['expiration', 'allow_expired_window'] && self.section.matches('(?i)^token$')) || !has(self.value) || self.value.matches('^[0-9]{1,7}$')"
-                        message: "this option is how long token keys have to be kept: write whole seconds, at most 9999999"
                         messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is how long token keys have to be kept: write whole seconds, at most 9999999'"
                     properties:
                       file:
@@ -299,14 +307,14 @@ spec:
                         type: string
                         maxLength: 64
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_.:-]*$')
+                          - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                             message: "write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT"
                         description: Section, such as DEFAULT.
                       key:
                         type: string
                         maxLength: 64
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_.]*$')
+                          - rule: self.matches(r'^[A-Za-z][\w.]*$')
                             message: "write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file"
                         description: Option, such as debug.
                       value:
@@ -330,6 +338,20 @@ spec:
                       - file
                       - section
                       - key
+                networkPolicy:
+                  description: "Lets nobody into the Pods who has no business there; {} is enough. Default: anybody of the cluster."
+                  type: object
+                  properties:
+                    nodeCIDRs:
+                      description: "Addresses of the nodes: what runs on their own network, such as computes, is let in by nothing else."
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 43
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
+                            message: write a range of addresses, such as 10.0.0.0/24
                 deletionPolicy:
                   default: Retain
                   description: Whether data, passwords and keys stay when this resource is deleted (Retain) or go with it (Delete).
@@ -475,6 +497,10 @@ spec:
                   description: URL of the API inside the cluster.
                   type: string
                   maxLength: 255
+                publicEndpoint:
+                  description: URL of the API for users outside of the cluster.
+                  type: string
+                  maxLength: 300
                 dataID:
                   description: "Identity of the data: another one has none of the services and users."
                   type: string

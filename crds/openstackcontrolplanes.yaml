@@ -42,6 +42,10 @@ spec:
           jsonPath: .status.waitingFor
           type: string
           priority: 0
+        - name: Release
+          jsonPath: .status.release
+          type: string
+          priority: 0
         - name: Phase
           jsonPath: .status.phase
           type: string
@@ -86,12 +90,11 @@ spec:
                 release:
                   description: "Release of OpenStack of all services. Default: a cloud that exists stays at its release; a new one is of 2026.1."
                   type: string
-                  maxLength: 8
-                  x-kubernetes-validations:
-                    - rule: self.matches(r'^[0-9]{4}\.[12]$')
-                      message: write a release as year and half-year in quotes, such as "2026.1"
-                    - rule: "!self.matches(r'^[0-9]{4}\\.[12]$') || self in ['2025.1', '2025.2', '2026.1', '2026.2']"
-                      message: "this version runs OpenStack 2025.1, 2025.2, 2026.1, 2026.2: write one of these, or leave release out"
+                  enum:
+                    - "2025.1"
+                    - "2025.2"
+                    - "2026.1"
+                    - "2026.2"
                 availability:
                   description: "HA: three of each server that holds data, and two of each API, where a block says no other number. Default: Single."
                   type: string
@@ -113,15 +116,161 @@ spec:
                   enum:
                     - ovn
                     - ovs
+                endpoints:
+                  description: Where the APIs are reached.
+                  type: object
+                  properties:
+                    public:
+                      type: object
+                      x-kubernetes-validations:
+                        - rule: (has(self.gateway) || has(self.ingress) || has(self.service)) && !(has(self.gateway) && has(self.ingress)) && !(has(self.gateway) && has(self.service)) && !(has(self.ingress) && has(self.service))
+                          message: "one way leads in: write one of gateway, ingress and service"
+                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'placement', 'neutron', 'nova'])"
+                          message: "hosts are those of keystone, glance, placement, neutron, nova: write one of these names"
+                        - rule: has(self.domains) || (has(self.service) && self.service.type == 'LoadBalancer') || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts))
+                          message: "the APIs need names: write domains, or hosts for each of them"
+                        - rule: "!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains"
+                          message: "clients know the present domain: write the new one before it, and take the old one out when they have moved"
+                        - rule: "!has(oldSelf.hosts) || !has(self.hosts) || oldSelf.hosts.all(name, !(name in self.hosts) || oldSelf.hosts[name][0] in self.hosts[name])"
+                          message: "clients know the present host: write the new one before it, and take the old one out when they have moved"
+                      description: "How users reach the APIs from outside of the cluster. Default: not at all."
+                      properties:
+                        domains:
+                          description: Each API is a host below it, such as keystone.cloud.example.org. The first domain is told to users; the others answer, too, until their clients have moved.
+                          minItems: 1
+                          maxItems: 4
+                          type: array
+                          items:
+                            type: string
+                            maxLength: 190
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                message: "write a name of the DNS: a-z, 0-9, - and ., such as cloud.example.org"
+                        hosts:
+                          maxProperties: 5
+                          description: Hosts of single APIs, by the name of the block, before those below domains.
+                          type: object
+                          additionalProperties:
+                            minItems: 1
+                            maxItems: 4
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 190
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                  message: "write a name of the DNS: a-z, 0-9, - and ., such as cloud.example.org"
+                        scheme:
+                          description: "Scheme of the URLs. Default: https; http with service, where nobody ends TLS unless you see to it."
+                          type: string
+                          enum:
+                            - https
+                            - http
+                        port:
+                          description: "Port of the URLs. Default: that of the scheme or Service."
+                          type: integer
+                          minimum: 1
+                          maximum: 65535
+                        gateway:
+                          description: By HTTPRoutes of this Gateway.
+                          type: object
+                          properties:
+                            name:
+                              type: string
+                              maxLength: 63
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                  message: "write the name of a Gateway: a-z, 0-9, - and ., such as my-own"
+                              description: Its name.
+                            namespace:
+                              description: "Its namespace. Default: that of the cloud."
+                              type: string
+                              maxLength: 63
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                  message: "write the name of a namespace: a-z, 0-9, - and ., such as my-own"
+                            sectionName:
+                              description: "One of its listeners. Default: all that fit."
+                              type: string
+                              maxLength: 253
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                  message: "write the name of a listener: a-z, 0-9, - and ., such as my-own"
+                          required:
+                            - name
+                        ingress:
+                          description: By an Ingress for each API.
+                          type: object
+                          properties:
+                            className:
+                              description: "Its class. Default: that of the cluster."
+                              type: string
+                              maxLength: 253
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                  message: "write the name of an IngressClass: a-z, 0-9, - and ., such as my-own"
+                            annotations:
+                              maxProperties: 32
+                              x-kubernetes-validations:
+                                - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                                  message: write the key of a label, such as disk or example.com/disk
+                              description: What its controller is told, such as no limit for the size of an image.
+                              type: object
+                              additionalProperties:
+                                type: string
+                                maxLength: 1024
+                            secretName:
+                              description: "Secret with the certificate of all hosts. Default: one for each API, such as cloud-keystone-tls."
+                              type: string
+                              maxLength: 253
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                  message: "write the name of a Secret: a-z, 0-9, - and ., such as my-own"
+                        service:
+                          description: By a Service for each API.
+                          type: object
+                          properties:
+                            type:
+                              type: string
+                              enum:
+                                - LoadBalancer
+                                - NodePort
+                              description: Type of the Services.
+                            annotations:
+                              maxProperties: 32
+                              x-kubernetes-validations:
+                                - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                                  message: write the key of a label, such as disk or example.com/disk
+                              description: What the one who gives addresses is told.
+                              type: object
+                              additionalProperties:
+                                type: string
+                                maxLength: 1024
+                            loadBalancerClass:
+                              description: Who gives addresses, where there are several.
+                              type: string
+                              maxLength: 253
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                  message: "write the name of a class: a-z, 0-9, - and ., such as my-own"
+                          required:
+                            - type
                 tls:
-                  description: TLS of the APIs. Not in this version.
+                  description: TLS of the APIs. It may be asked for, and left out again, while the cloud runs.
                   default: {}
                   type: object
                   properties:
                     enabled:
                       default: false
-                      description: Whether APIs speak TLS. Not in this version.
+                      description: Whether the APIs speak TLS.
                       type: boolean
+                    caSecretName:
+                      description: "A Secret of yours with the authority that signs their certificates (`tls.crt`, `tls.key`). Default: one is made for this cloud."
+                      type: string
+                      maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: "write the name of a Secret in this namespace: a-z, 0-9, - and ., such as my-own"
                     issuerRef:
                       description: Who signs. Not in this version.
                       type: string
@@ -129,6 +278,20 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a cert-manager issuer: a-z, 0-9, - and ., such as my-own"
+                networkPolicy:
+                  description: "Lets nobody into the Pods of a service who has no business there. Default: anybody of the cluster."
+                  type: object
+                  properties:
+                    nodeCIDRs:
+                      description: "Addresses of the nodes: what runs on their own network, such as computes, is let in by nothing else."
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 43
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
+                            message: write a range of addresses, such as 10.0.0.0/24
                 mariadb:
                   default:
                     storage:
@@ -159,12 +322,11 @@ spec:
                     release:
                       description: Release of OpenStack whose images are run; that of the whole by default.
                       type: string
-                      maxLength: 8
-                      x-kubernetes-validations:
-                        - rule: self.matches(r'^[0-9]{4}\.[12]$')
-                          message: write a release as year and half-year in quotes, such as "2026.1"
-                        - rule: "!self.matches(r'^[0-9]{4}\\.[12]$') || self in ['2025.1', '2025.2', '2026.1', '2026.2']"
-                          message: "this version runs OpenStack 2025.1, 2025.2, 2026.1, 2026.2: write one of these, or leave release out"
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
@@ -322,12 +484,11 @@ spec:
                     release:
                       description: Release of OpenStack whose images are run; that of the whole by default.
                       type: string
-                      maxLength: 8
-                      x-kubernetes-validations:
-                        - rule: self.matches(r'^[0-9]{4}\.[12]$')
-                          message: write a release as year and half-year in quotes, such as "2026.1"
-                        - rule: "!self.matches(r'^[0-9]{4}\\.[12]$') || self in ['2025.1', '2025.2', '2026.1', '2026.2']"
-                          message: "this version runs OpenStack 2025.1, 2025.2, 2026.1, 2026.2: write one of these, or leave release out"
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
@@ -480,12 +641,11 @@ spec:
                     release:
                       description: Release of OpenStack whose images are run; that of the whole by default.
                       type: string
-                      maxLength: 8
-                      x-kubernetes-validations:
-                        - rule: self.matches(r'^[0-9]{4}\.[12]$')
-                          message: write a release as year and half-year in quotes, such as "2026.1"
-                        - rule: "!self.matches(r'^[0-9]{4}\\.[12]$') || self in ['2025.1', '2025.2', '2026.1', '2026.2']"
-                          message: "this version runs OpenStack 2025.1, 2025.2, 2026.1, 2026.2: write one of these, or leave release out"
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
@@ -614,12 +774,11 @@ spec:
                     release:
                       description: Release of OpenStack whose images are run; that of the whole by default.
                       type: string
-                      maxLength: 8
-                      x-kubernetes-validations:
-                        - rule: self.matches(r'^[0-9]{4}\.[12]$')
-                          message: write a release as year and half-year in quotes, such as "2026.1"
-                        - rule: "!self.matches(r'^[0-9]{4}\\.[12]$') || self in ['2025.1', '2025.2', '2026.1', '2026.2']"
-                          message: "this version runs OpenStack 2025.1, 2025.2, 2026.1, 2026.2: write one of these, or leave release out"
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
@@ -802,12 +961,11 @@ spec:
                     release:
                       description: Release of OpenStack whose images are run; that of the whole by default.
                       type: string
-                      maxLength: 8
-                      x-kubernetes-validations:
-                        - rule: self.matches(r'^[0-9]{4}\.[12]$')
-                          message: write a release as year and half-year in quotes, such as "2026.1"
-                        - rule: "!self.matches(r'^[0-9]{4}\\.[12]$') || self in ['2025.1', '2025.2', '2026.1', '2026.2']"
-                          message: "this version runs OpenStack 2025.1, 2025.2, 2026.1, 2026.2: write one of these, or leave release out"
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
@@ -940,28 +1098,22 @@ spec:
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.values)
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' needs either value or values: write one of them'"
-                          - rule: "!has(self.values) || self.key in ['alias', 'forward_bridge_interface', 'notification_opt_out', 'pci_alias', 'reserved_huge_pages', 'service_provider', 'vmware_datastores'] || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
+                          - rule: "!has(self.values) || ' notification_opt_out '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' stands in a file once: write value instead of values'"
-                          - rule: "!(self.key in ['access_key', 'access_secret', 'access_token', 'admin_token', 'application_credential_secret', 'approle_role_id', 'approle_secret_id', 'asyncio_connection', 'asyncio_slave_connection', 'authorization_code', 'backend_argument', 'cinder_store_application_credential_id', 'cinder_store_application_credential_secret', 'cinder_store_password', 'client_secret', 'code', 'connection', 'connection_string', 'consumer_key', 'consumer_secret', 'fixed_key', 'ha_vrrp_auth_password', 'hmac_keys', 'host_password', 'idp_otp_key', 'invalid_password_hash_secret_key', 'kek', 'login', 'memcache_password', 'memcache_secret_key', 'metadata_encryption_key', 'metadata_proxy_shared_secret', 'nss_password', 'oauth2_client_secret', 'passcode', 'password', 'redis_password', 'root_token_id', 's3_store_access_key', 's3_store_secret_key', 'slave_connection', 'ssl_client_key_password', 'swift_store_application_credential_id', 'swift_store_application_credential_secret', 'swift_store_key', 'swift_store_user', 'token', 'transport_url', 'vmware_server_password'])"
+                          - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url invalid_password_hash_secret_key '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is a credential, which everybody who may read this resource would read: leave it out, and use the fields of the spec that name a Secret'"
-                          - rule: "!(self.key in ['access_token_endpoint', 'api_servers', 'auth_endpoint', 'auth_uri', 'auth_url', 'barbican_endpoint', 'cinder_api_insecure', 'cinder_endpoint_template', 'cinder_store_auth_address', 'cloud_connector_url', 'connection_parameters', 'connection_uri', 'debug_middleware', 'device_authorization_endpoint', 'discovery_endpoint', 'endpoint', 'endpoint_override', 'endpoint_template', 'host_ip', 'http_proxy_information', 'https_insecure', 'identity_provider_url', 'idp_metadata_path', 'injected_network_template', 'insecure', 'live_migration_uri', 'memcache_servers', 'memcached_servers', 'nova_metadata_host', 'nova_metadata_insecure', 'oauth2_endpoint', 'otlp_endpoint', 'ovn_nb_connection', 'ovn_sb_connection', 'ovsdb_connection', 'public_endpoint', 'redirect_host', 'redirect_uri', 'redis_sentinels', 'redis_server', 's3_store_host', 'service_provider_endpoint', 'sso_callback_template', 'swift_store_auth_address', 'swift_store_auth_insecure', 'swift_store_config_file', 'swift_store_endpoint', 'tls_req_cert', 'trusted_dashboard', 'vault_url', 'vendordata_dynamic_targets', 'vendordata_jsonfile_path', 'verify_ssl', 'vmware_api_insecure', 'vmware_insecure', 'vmware_server_host', 'worker_self_reference_url', 'www_authenticate_uri'] || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/web|designate/url|dogtag_plugin/dogtag_host|kmip_plugin/host|ldap/url)$'))"
+                          - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri debug_middleware idp_metadata_path sso_callback_template tls_req_cert trusted_dashboard public_endpoint '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(ldap/url)$'))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides who is given passwords, tokens or files of the service: leave it out, and name the resources that it is to use in the spec'"
-                          - rule: "!(self.key in ['additional_primary_auth_methods', 'admin_project_domain_name', 'admin_project_name', 'admin_role', 'allow_anonymous_access', 'allow_insecure_admin_trust_cross_project_credentials_access', 'allow_insecure_application_credential_trust_escalation', 'assertion_prefix', 'auth_strategy', 'delay_auth_decision', 'disable_deep_image_inspection', 'enforce_new_defaults', 'enforce_scope', 'http_basic_auth_user_file', 'issuer_attribute', 'oauth2_authn_methods', 'oauth2_cert_dn_mapping_id', 'policy_default_rule', 'policy_dirs', 'policy_file', 'prohibited_implied_role', 'property_protection_file', 'remote_id_attribute', 'server_listen', 'service_token_roles', 'service_token_roles_required', 'show_multiple_locations', 'trusted_issuer', 'vmdk_allowed_types'] || (self.section + '/' + self.key).matches('(?i)^(auth/methods|keystone_authtoken/service_type|paste_deploy/flavor)$'))"
+                          - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required additional_primary_auth_methods admin_project_domain_name admin_project_name allow_insecure_admin_trust_cross_project_credentials_access allow_insecure_application_credential_trust_escalation assertion_prefix issuer_attribute oauth2_authn_methods oauth2_cert_dn_mapping_id prohibited_implied_role remote_id_attribute trusted_issuer '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type|auth/methods)$'))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides who is let in, and to what: leave it out, and give roles to users in Keystone'"
-                          - rule: "!(self.key in ['api_class', 'api_extensions_path', 'api_paste_config', 'available_filters', 'backdoor_port', 'backdoor_socket', 'capabilities', 'config_dir', 'config_file', 'config_source', 'core_plugin', 'dhcp_driver', 'dnsmasq_config_file', 'domain_config_dir', 'group', 'hbaapi_lib_path', 'helper_command', 'images_rbd_ceph_conf', 'kill_scripts_path', 'library_path', 'log_config', 'log_config_append', 'mkisofs_cmd', 'network_scheduler_driver', 'proxies', 'pybasedir', 'pydev_worker_debug_host', 'pydev_worker_debug_port', 'python_interpreter', 'quobyte_client_cfg', 'quota_driver', 'rbd_ceph_conf', 'rbd_store_ceph_conf', 'root_helper', 'root_helper_daemon', 'rootwrap_config', 'router_scheduler_driver', 'sql_pool_class', 'user', 'virt_mkfs', 'weight_classes', 'xmlsec1_binary'] || (self.section + '/' + self.key).matches('(?i)^(auth/application_credential|auth/ec2credential|auth/external|auth/mapped|auth/oauth1|crypto/namespace|key_manager/backend|remote_debug/host|remote_debug/port|secretstore/namespace)$'))"
+                          - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user domain_config_dir xmlsec1_binary '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(auth/application_credential|auth/ec2credential|auth/external|auth/mapped|auth/oauth1)$'))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides what code or command is run, or with whose rights: leave it out, and build what you need into the image'"
-                          - rule: "!(self.key in ['cpu_power_management', 'cpu_power_management_strategy', 'device_spec', 'images_volume_group', 'inject_partition', 'passthrough_whitelist', 'pci_passthrough_whitelist', 'pmem_namespaces', 'rng_dev_path'])"
-                            messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' takes for servers what is the node’s own, or changes the node for everybody on it: leave it out, and have the owner of the nodes prepare them'"
-                          - rule: "!(self.key in ['logging_context_format_string', 'logging_debug_format_suffix', 'logging_default_format_string', 'logging_exception_prefix'])"
+                          - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides how the lines of the log are written, and a password that is cut there is not known for one and is shown: leave it out'"
-                          - rule: "!(self.key in ['auth_plugin', 'auth_section', 'auth_type', 'bind_host', 'bind_port', 'compute_driver', 'default_backend', 'default_domain_id', 'default_domain_name', 'default_store', 'domain_id', 'domain_name', 'enabled_backends', 'enabled_crypto_plugins', 'enabled_secretstore_plugins', 'filesystem_store_datadir', 'filesystem_store_datadirs', 'host_href', 'instances_path', 'key_repository', 'lock_path', 'max_active_keys', 'mechanism_drivers', 'memcache_security_strategy', 'metadata_listen', 'metadata_listen_port', 'node_staging_uri', 'novncproxy_host', 'novncproxy_port', 'osapi_compute_listen', 'osapi_compute_listen_port', 'ovn_metadata_enabled', 'project_domain_id', 'project_domain_name', 'project_id', 'project_name', 'rabbit_quorum_queue', 'rabbit_transient_quorum_queue', 'region_name', 'service_metadata_proxy', 'state_path', 'stores', 'system_scope', 'tempdir', 'tenant_id', 'tenant_name', 'trust_id', 'user_domain_id', 'user_domain_name', 'user_id', 'user_name', 'username', 'virt_type'] || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host|credential/provider|receipt/provider|token/provider)$'))"
+                          - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username key_repository max_active_keys '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(credential/provider|receipt/provider|token/provider)$'))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is set by the operator, whose other parts rely on it: leave it out, and use the field of the spec for it if there is one'"
-                          - rule: "!(self.key in ['external_dns_driver', 'firewall_driver', 'interface_driver', 'ipam_driver', 'service_plugins']) || !has(self.value) || self.value.matches('^[^.]*$')"
-                            messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides what code is run: write the short names that the service has for its own, such as trunk, and no path'"
                           - rule: "!self.key.matches('[A-Z]')"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is read by no service, whose options have small letters only: write it so'"
-                          - rule: "!(self.section in ['constructor', 'hasOwnProperty', 'isPrototypeOf', 'propertyIsEnumerable', 'toLocaleString', 'toString', 'valueOf'])"
-                            messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is in a section that no service has: write one of its documented sections, such as DEFAULT'"
                           - rule: "!(self.key in ['expiration', 'allow_expired_window'] && self.section.matches('(?i)^token$')) || !has(self.value) || self.value.matches('^[0-9]{1,7}$')"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is how long token keys have to be kept: write whole seconds, at most 9999999'"
                         properties:
@@ -973,13 +1125,13 @@ spec:
                             type: string
                             maxLength: 64
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_.:-]*$')
+                              - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: "write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT"
                           key:
                             type: string
                             maxLength: 64
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_.]*$')
+                              - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: "write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file"
                           value:
                             type: string
@@ -1039,12 +1191,11 @@ spec:
                     release:
                       description: Release of OpenStack whose images are run; that of the whole by default.
                       type: string
-                      maxLength: 8
-                      x-kubernetes-validations:
-                        - rule: self.matches(r'^[0-9]{4}\.[12]$')
-                          message: write a release as year and half-year in quotes, such as "2026.1"
-                        - rule: "!self.matches(r'^[0-9]{4}\\.[12]$') || self in ['2025.1', '2025.2', '2026.1', '2026.2']"
-                          message: "this version runs OpenStack 2025.1, 2025.2, 2026.1, 2026.2: write one of these, or leave release out"
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
@@ -1188,28 +1339,22 @@ spec:
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.values)
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' needs either value or values: write one of them'"
-                          - rule: "!has(self.values) || self.key in ['alias', 'forward_bridge_interface', 'notification_opt_out', 'pci_alias', 'reserved_huge_pages', 'service_provider', 'vmware_datastores'] || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
+                          - rule: "!has(self.values) || ' vmware_datastores '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' stands in a file once: write value instead of values'"
-                          - rule: "!(self.key in ['access_key', 'access_secret', 'access_token', 'admin_token', 'application_credential_secret', 'approle_role_id', 'approle_secret_id', 'asyncio_connection', 'asyncio_slave_connection', 'authorization_code', 'backend_argument', 'cinder_store_application_credential_id', 'cinder_store_application_credential_secret', 'cinder_store_password', 'client_secret', 'code', 'connection', 'connection_string', 'consumer_key', 'consumer_secret', 'fixed_key', 'ha_vrrp_auth_password', 'hmac_keys', 'host_password', 'idp_otp_key', 'invalid_password_hash_secret_key', 'kek', 'login', 'memcache_password', 'memcache_secret_key', 'metadata_encryption_key', 'metadata_proxy_shared_secret', 'nss_password', 'oauth2_client_secret', 'passcode', 'password', 'redis_password', 'root_token_id', 's3_store_access_key', 's3_store_secret_key', 'slave_connection', 'ssl_client_key_password', 'swift_store_application_credential_id', 'swift_store_application_credential_secret', 'swift_store_key', 'swift_store_user', 'token', 'transport_url', 'vmware_server_password'])"
+                          - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url cinder_store_application_credential_id cinder_store_application_credential_secret cinder_store_password metadata_encryption_key s3_store_access_key s3_store_secret_key swift_store_application_credential_id swift_store_application_credential_secret swift_store_key swift_store_user vmware_server_password approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is a credential, which everybody who may read this resource would read: leave it out, and use the fields of the spec that name a Secret'"
-                          - rule: "!(self.key in ['access_token_endpoint', 'api_servers', 'auth_endpoint', 'auth_uri', 'auth_url', 'barbican_endpoint', 'cinder_api_insecure', 'cinder_endpoint_template', 'cinder_store_auth_address', 'cloud_connector_url', 'connection_parameters', 'connection_uri', 'debug_middleware', 'device_authorization_endpoint', 'discovery_endpoint', 'endpoint', 'endpoint_override', 'endpoint_template', 'host_ip', 'http_proxy_information', 'https_insecure', 'identity_provider_url', 'idp_metadata_path', 'injected_network_template', 'insecure', 'live_migration_uri', 'memcache_servers', 'memcached_servers', 'nova_metadata_host', 'nova_metadata_insecure', 'oauth2_endpoint', 'otlp_endpoint', 'ovn_nb_connection', 'ovn_sb_connection', 'ovsdb_connection', 'public_endpoint', 'redirect_host', 'redirect_uri', 'redis_sentinels', 'redis_server', 's3_store_host', 'service_provider_endpoint', 'sso_callback_template', 'swift_store_auth_address', 'swift_store_auth_insecure', 'swift_store_config_file', 'swift_store_endpoint', 'tls_req_cert', 'trusted_dashboard', 'vault_url', 'vendordata_dynamic_targets', 'vendordata_jsonfile_path', 'verify_ssl', 'vmware_api_insecure', 'vmware_insecure', 'vmware_server_host', 'worker_self_reference_url', 'www_authenticate_uri'] || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/web|designate/url|dogtag_plugin/dogtag_host|kmip_plugin/host|ldap/url)$'))"
+                          - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri cinder_api_insecure cinder_endpoint_template cinder_store_auth_address http_proxy_information https_insecure s3_store_host swift_store_auth_address swift_store_auth_insecure swift_store_config_file swift_store_endpoint vmware_api_insecure vmware_insecure vmware_server_host worker_self_reference_url public_endpoint auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides who is given passwords, tokens or files of the service: leave it out, and name the resources that it is to use in the spec'"
-                          - rule: "!(self.key in ['additional_primary_auth_methods', 'admin_project_domain_name', 'admin_project_name', 'admin_role', 'allow_anonymous_access', 'allow_insecure_admin_trust_cross_project_credentials_access', 'allow_insecure_application_credential_trust_escalation', 'assertion_prefix', 'auth_strategy', 'delay_auth_decision', 'disable_deep_image_inspection', 'enforce_new_defaults', 'enforce_scope', 'http_basic_auth_user_file', 'issuer_attribute', 'oauth2_authn_methods', 'oauth2_cert_dn_mapping_id', 'policy_default_rule', 'policy_dirs', 'policy_file', 'prohibited_implied_role', 'property_protection_file', 'remote_id_attribute', 'server_listen', 'service_token_roles', 'service_token_roles_required', 'show_multiple_locations', 'trusted_issuer', 'vmdk_allowed_types'] || (self.section + '/' + self.key).matches('(?i)^(auth/methods|keystone_authtoken/service_type|paste_deploy/flavor)$'))"
+                          - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required property_protection_file show_multiple_locations vmdk_allowed_types allow_anonymous_access '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type|paste_deploy/flavor)$'))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides who is let in, and to what: leave it out, and give roles to users in Keystone'"
-                          - rule: "!(self.key in ['api_class', 'api_extensions_path', 'api_paste_config', 'available_filters', 'backdoor_port', 'backdoor_socket', 'capabilities', 'config_dir', 'config_file', 'config_source', 'core_plugin', 'dhcp_driver', 'dnsmasq_config_file', 'domain_config_dir', 'group', 'hbaapi_lib_path', 'helper_command', 'images_rbd_ceph_conf', 'kill_scripts_path', 'library_path', 'log_config', 'log_config_append', 'mkisofs_cmd', 'network_scheduler_driver', 'proxies', 'pybasedir', 'pydev_worker_debug_host', 'pydev_worker_debug_port', 'python_interpreter', 'quobyte_client_cfg', 'quota_driver', 'rbd_ceph_conf', 'rbd_store_ceph_conf', 'root_helper', 'root_helper_daemon', 'rootwrap_config', 'router_scheduler_driver', 'sql_pool_class', 'user', 'virt_mkfs', 'weight_classes', 'xmlsec1_binary'] || (self.section + '/' + self.key).matches('(?i)^(auth/application_credential|auth/ec2credential|auth/external|auth/mapped|auth/oauth1|crypto/namespace|key_manager/backend|remote_debug/host|remote_debug/port|secretstore/namespace)$'))"
+                          - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user pydev_worker_debug_host pydev_worker_debug_port python_interpreter rbd_store_ceph_conf hbaapi_lib_path rootwrap_config api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(key_manager/backend)$'))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides what code or command is run, or with whose rights: leave it out, and build what you need into the image'"
-                          - rule: "!(self.key in ['cpu_power_management', 'cpu_power_management_strategy', 'device_spec', 'images_volume_group', 'inject_partition', 'passthrough_whitelist', 'pci_passthrough_whitelist', 'pmem_namespaces', 'rng_dev_path'])"
-                            messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' takes for servers what is the node’s own, or changes the node for everybody on it: leave it out, and have the owner of the nodes prepare them'"
-                          - rule: "!(self.key in ['logging_context_format_string', 'logging_debug_format_suffix', 'logging_default_format_string', 'logging_exception_prefix'])"
+                          - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides how the lines of the log are written, and a password that is cut there is not known for one and is shown: leave it out'"
-                          - rule: "!(self.key in ['auth_plugin', 'auth_section', 'auth_type', 'bind_host', 'bind_port', 'compute_driver', 'default_backend', 'default_domain_id', 'default_domain_name', 'default_store', 'domain_id', 'domain_name', 'enabled_backends', 'enabled_crypto_plugins', 'enabled_secretstore_plugins', 'filesystem_store_datadir', 'filesystem_store_datadirs', 'host_href', 'instances_path', 'key_repository', 'lock_path', 'max_active_keys', 'mechanism_drivers', 'memcache_security_strategy', 'metadata_listen', 'metadata_listen_port', 'node_staging_uri', 'novncproxy_host', 'novncproxy_port', 'osapi_compute_listen', 'osapi_compute_listen_port', 'ovn_metadata_enabled', 'project_domain_id', 'project_domain_name', 'project_id', 'project_name', 'rabbit_quorum_queue', 'rabbit_transient_quorum_queue', 'region_name', 'service_metadata_proxy', 'state_path', 'stores', 'system_scope', 'tempdir', 'tenant_id', 'tenant_name', 'trust_id', 'user_domain_id', 'user_domain_name', 'user_id', 'user_name', 'username', 'virt_type'] || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host|credential/provider|receipt/provider|token/provider)$'))"
+                          - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username default_backend default_store enabled_backends filesystem_store_datadir filesystem_store_datadirs node_staging_uri stores bind_host bind_port '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is set by the operator, whose other parts rely on it: leave it out, and use the field of the spec for it if there is one'"
-                          - rule: "!(self.key in ['external_dns_driver', 'firewall_driver', 'interface_driver', 'ipam_driver', 'service_plugins']) || !has(self.value) || self.value.matches('^[^.]*$')"
-                            messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides what code is run: write the short names that the service has for its own, such as trunk, and no path'"
                           - rule: "!self.key.matches('[A-Z]')"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is read by no service, whose options have small letters only: write it so'"
-                          - rule: "!(self.section in ['constructor', 'hasOwnProperty', 'isPrototypeOf', 'propertyIsEnumerable', 'toLocaleString', 'toString', 'valueOf'])"
-                            messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is in a section that no service has: write one of its documented sections, such as DEFAULT'"
                         properties:
                           file:
                             type: string
@@ -1219,13 +1364,13 @@ spec:
                             type: string
                             maxLength: 64
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_.:-]*$')
+                              - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: "write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT"
                           key:
                             type: string
                             maxLength: 64
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_.]*$')
+                              - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: "write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file"
                           value:
                             type: string
@@ -1271,12 +1416,11 @@ spec:
                     release:
                       description: Release of OpenStack whose images are run; that of the whole by default.
                       type: string
-                      maxLength: 8
-                      x-kubernetes-validations:
-                        - rule: self.matches(r'^[0-9]{4}\.[12]$')
-                          message: write a release as year and half-year in quotes, such as "2026.1"
-                        - rule: "!self.matches(r'^[0-9]{4}\\.[12]$') || self in ['2025.1', '2025.2', '2026.1', '2026.2']"
-                          message: "this version runs OpenStack 2025.1, 2025.2, 2026.1, 2026.2: write one of these, or leave release out"
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
@@ -1402,28 +1546,22 @@ spec:
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.values)
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' needs either value or values: write one of them'"
-                          - rule: "!has(self.values) || self.key in ['alias', 'forward_bridge_interface', 'notification_opt_out', 'pci_alias', 'reserved_huge_pages', 'service_provider', 'vmware_datastores'] || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
+                          - rule: "!has(self.values) || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' stands in a file once: write value instead of values'"
-                          - rule: "!(self.key in ['access_key', 'access_secret', 'access_token', 'admin_token', 'application_credential_secret', 'approle_role_id', 'approle_secret_id', 'asyncio_connection', 'asyncio_slave_connection', 'authorization_code', 'backend_argument', 'cinder_store_application_credential_id', 'cinder_store_application_credential_secret', 'cinder_store_password', 'client_secret', 'code', 'connection', 'connection_string', 'consumer_key', 'consumer_secret', 'fixed_key', 'ha_vrrp_auth_password', 'hmac_keys', 'host_password', 'idp_otp_key', 'invalid_password_hash_secret_key', 'kek', 'login', 'memcache_password', 'memcache_secret_key', 'metadata_encryption_key', 'metadata_proxy_shared_secret', 'nss_password', 'oauth2_client_secret', 'passcode', 'password', 'redis_password', 'root_token_id', 's3_store_access_key', 's3_store_secret_key', 'slave_connection', 'ssl_client_key_password', 'swift_store_application_credential_id', 'swift_store_application_credential_secret', 'swift_store_key', 'swift_store_user', 'token', 'transport_url', 'vmware_server_password'])"
+                          - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is a credential, which everybody who may read this resource would read: leave it out, and use the fields of the spec that name a Secret'"
-                          - rule: "!(self.key in ['access_token_endpoint', 'api_servers', 'auth_endpoint', 'auth_uri', 'auth_url', 'barbican_endpoint', 'cinder_api_insecure', 'cinder_endpoint_template', 'cinder_store_auth_address', 'cloud_connector_url', 'connection_parameters', 'connection_uri', 'debug_middleware', 'device_authorization_endpoint', 'discovery_endpoint', 'endpoint', 'endpoint_override', 'endpoint_template', 'host_ip', 'http_proxy_information', 'https_insecure', 'identity_provider_url', 'idp_metadata_path', 'injected_network_template', 'insecure', 'live_migration_uri', 'memcache_servers', 'memcached_servers', 'nova_metadata_host', 'nova_metadata_insecure', 'oauth2_endpoint', 'otlp_endpoint', 'ovn_nb_connection', 'ovn_sb_connection', 'ovsdb_connection', 'public_endpoint', 'redirect_host', 'redirect_uri', 'redis_sentinels', 'redis_server', 's3_store_host', 'service_provider_endpoint', 'sso_callback_template', 'swift_store_auth_address', 'swift_store_auth_insecure', 'swift_store_config_file', 'swift_store_endpoint', 'tls_req_cert', 'trusted_dashboard', 'vault_url', 'vendordata_dynamic_targets', 'vendordata_jsonfile_path', 'verify_ssl', 'vmware_api_insecure', 'vmware_insecure', 'vmware_server_host', 'worker_self_reference_url', 'www_authenticate_uri'] || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/web|designate/url|dogtag_plugin/dogtag_host|kmip_plugin/host|ldap/url)$'))"
+                          - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides who is given passwords, tokens or files of the service: leave it out, and name the resources that it is to use in the spec'"
-                          - rule: "!(self.key in ['additional_primary_auth_methods', 'admin_project_domain_name', 'admin_project_name', 'admin_role', 'allow_anonymous_access', 'allow_insecure_admin_trust_cross_project_credentials_access', 'allow_insecure_application_credential_trust_escalation', 'assertion_prefix', 'auth_strategy', 'delay_auth_decision', 'disable_deep_image_inspection', 'enforce_new_defaults', 'enforce_scope', 'http_basic_auth_user_file', 'issuer_attribute', 'oauth2_authn_methods', 'oauth2_cert_dn_mapping_id', 'policy_default_rule', 'policy_dirs', 'policy_file', 'prohibited_implied_role', 'property_protection_file', 'remote_id_attribute', 'server_listen', 'service_token_roles', 'service_token_roles_required', 'show_multiple_locations', 'trusted_issuer', 'vmdk_allowed_types'] || (self.section + '/' + self.key).matches('(?i)^(auth/methods|keystone_authtoken/service_type|paste_deploy/flavor)$'))"
+                          - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides who is let in, and to what: leave it out, and give roles to users in Keystone'"
-                          - rule: "!(self.key in ['api_class', 'api_extensions_path', 'api_paste_config', 'available_filters', 'backdoor_port', 'backdoor_socket', 'capabilities', 'config_dir', 'config_file', 'config_source', 'core_plugin', 'dhcp_driver', 'dnsmasq_config_file', 'domain_config_dir', 'group', 'hbaapi_lib_path', 'helper_command', 'images_rbd_ceph_conf', 'kill_scripts_path', 'library_path', 'log_config', 'log_config_append', 'mkisofs_cmd', 'network_scheduler_driver', 'proxies', 'pybasedir', 'pydev_worker_debug_host', 'pydev_worker_debug_port', 'python_interpreter', 'quobyte_client_cfg', 'quota_driver', 'rbd_ceph_conf', 'rbd_store_ceph_conf', 'root_helper', 'root_helper_daemon', 'rootwrap_config', 'router_scheduler_driver', 'sql_pool_class', 'user', 'virt_mkfs', 'weight_classes', 'xmlsec1_binary'] || (self.section + '/' + self.key).matches('(?i)^(auth/application_credential|auth/ec2credential|auth/external|auth/mapped|auth/oauth1|crypto/namespace|key_manager/backend|remote_debug/host|remote_debug/port|secretstore/namespace)$'))"
+                          - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user pybasedir '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides what code or command is run, or with whose rights: leave it out, and build what you need into the image'"
-                          - rule: "!(self.key in ['cpu_power_management', 'cpu_power_management_strategy', 'device_spec', 'images_volume_group', 'inject_partition', 'passthrough_whitelist', 'pci_passthrough_whitelist', 'pmem_namespaces', 'rng_dev_path'])"
-                            messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' takes for servers what is the node’s own, or changes the node for everybody on it: leave it out, and have the owner of the nodes prepare them'"
-                          - rule: "!(self.key in ['logging_context_format_string', 'logging_debug_format_suffix', 'logging_default_format_string', 'logging_exception_prefix'])"
+                          - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides how the lines of the log are written, and a password that is cut there is not known for one and is shown: leave it out'"
-                          - rule: "!(self.key in ['auth_plugin', 'auth_section', 'auth_type', 'bind_host', 'bind_port', 'compute_driver', 'default_backend', 'default_domain_id', 'default_domain_name', 'default_store', 'domain_id', 'domain_name', 'enabled_backends', 'enabled_crypto_plugins', 'enabled_secretstore_plugins', 'filesystem_store_datadir', 'filesystem_store_datadirs', 'host_href', 'instances_path', 'key_repository', 'lock_path', 'max_active_keys', 'mechanism_drivers', 'memcache_security_strategy', 'metadata_listen', 'metadata_listen_port', 'node_staging_uri', 'novncproxy_host', 'novncproxy_port', 'osapi_compute_listen', 'osapi_compute_listen_port', 'ovn_metadata_enabled', 'project_domain_id', 'project_domain_name', 'project_id', 'project_name', 'rabbit_quorum_queue', 'rabbit_transient_quorum_queue', 'region_name', 'service_metadata_proxy', 'state_path', 'stores', 'system_scope', 'tempdir', 'tenant_id', 'tenant_name', 'trust_id', 'user_domain_id', 'user_domain_name', 'user_id', 'user_name', 'username', 'virt_type'] || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host|credential/provider|receipt/provider|token/provider)$'))"
+                          - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username tempdir state_path '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is set by the operator, whose other parts rely on it: leave it out, and use the field of the spec for it if there is one'"
-                          - rule: "!(self.key in ['external_dns_driver', 'firewall_driver', 'interface_driver', 'ipam_driver', 'service_plugins']) || !has(self.value) || self.value.matches('^[^.]*$')"
-                            messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides what code is run: write the short names that the service has for its own, such as trunk, and no path'"
                           - rule: "!self.key.matches('[A-Z]')"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is read by no service, whose options have small letters only: write it so'"
-                          - rule: "!(self.section in ['constructor', 'hasOwnProperty', 'isPrototypeOf', 'propertyIsEnumerable', 'toLocaleString', 'toString', 'valueOf'])"
-                            messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is in a section that no service has: write one of its documented sections, such as DEFAULT'"
                         properties:
                           file:
                             type: string
@@ -1433,13 +1571,13 @@ spec:
                             type: string
                             maxLength: 64
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_.:-]*$')
+                              - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: "write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT"
                           key:
                             type: string
                             maxLength: 64
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_.]*$')
+                              - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: "write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file"
                           value:
                             type: string
@@ -1492,12 +1630,11 @@ spec:
                     release:
                       description: Release of OpenStack whose images are run; that of the whole by default.
                       type: string
-                      maxLength: 8
-                      x-kubernetes-validations:
-                        - rule: self.matches(r'^[0-9]{4}\.[12]$')
-                          message: write a release as year and half-year in quotes, such as "2026.1"
-                        - rule: "!self.matches(r'^[0-9]{4}\\.[12]$') || self in ['2025.1', '2025.2', '2026.1', '2026.2']"
-                          message: "this version runs OpenStack 2025.1, 2025.2, 2026.1, 2026.2: write one of these, or leave release out"
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
@@ -1652,28 +1789,24 @@ spec:
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.values)
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' needs either value or values: write one of them'"
-                          - rule: "!has(self.values) || self.key in ['alias', 'forward_bridge_interface', 'notification_opt_out', 'pci_alias', 'reserved_huge_pages', 'service_provider', 'vmware_datastores'] || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
+                          - rule: "!has(self.values) || ' service_provider forward_bridge_interface '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' stands in a file once: write value instead of values'"
-                          - rule: "!(self.key in ['access_key', 'access_secret', 'access_token', 'admin_token', 'application_credential_secret', 'approle_role_id', 'approle_secret_id', 'asyncio_connection', 'asyncio_slave_connection', 'authorization_code', 'backend_argument', 'cinder_store_application_credential_id', 'cinder_store_application_credential_secret', 'cinder_store_password', 'client_secret', 'code', 'connection', 'connection_string', 'consumer_key', 'consumer_secret', 'fixed_key', 'ha_vrrp_auth_password', 'hmac_keys', 'host_password', 'idp_otp_key', 'invalid_password_hash_secret_key', 'kek', 'login', 'memcache_password', 'memcache_secret_key', 'metadata_encryption_key', 'metadata_proxy_shared_secret', 'nss_password', 'oauth2_client_secret', 'passcode', 'password', 'redis_password', 'root_token_id', 's3_store_access_key', 's3_store_secret_key', 'slave_connection', 'ssl_client_key_password', 'swift_store_application_credential_id', 'swift_store_application_credential_secret', 'swift_store_key', 'swift_store_user', 'token', 'transport_url', 'vmware_server_password'])"
+                          - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url ha_vrrp_auth_password metadata_proxy_shared_secret '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is a credential, which everybody who may read this resource would read: leave it out, and use the fields of the spec that name a Secret'"
-                          - rule: "!(self.key in ['access_token_endpoint', 'api_servers', 'auth_endpoint', 'auth_uri', 'auth_url', 'barbican_endpoint', 'cinder_api_insecure', 'cinder_endpoint_template', 'cinder_store_auth_address', 'cloud_connector_url', 'connection_parameters', 'connection_uri', 'debug_middleware', 'device_authorization_endpoint', 'discovery_endpoint', 'endpoint', 'endpoint_override', 'endpoint_template', 'host_ip', 'http_proxy_information', 'https_insecure', 'identity_provider_url', 'idp_metadata_path', 'injected_network_template', 'insecure', 'live_migration_uri', 'memcache_servers', 'memcached_servers', 'nova_metadata_host', 'nova_metadata_insecure', 'oauth2_endpoint', 'otlp_endpoint', 'ovn_nb_connection', 'ovn_sb_connection', 'ovsdb_connection', 'public_endpoint', 'redirect_host', 'redirect_uri', 'redis_sentinels', 'redis_server', 's3_store_host', 'service_provider_endpoint', 'sso_callback_template', 'swift_store_auth_address', 'swift_store_auth_insecure', 'swift_store_config_file', 'swift_store_endpoint', 'tls_req_cert', 'trusted_dashboard', 'vault_url', 'vendordata_dynamic_targets', 'vendordata_jsonfile_path', 'verify_ssl', 'vmware_api_insecure', 'vmware_insecure', 'vmware_server_host', 'worker_self_reference_url', 'www_authenticate_uri'] || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/web|designate/url|dogtag_plugin/dogtag_host|kmip_plugin/host|ldap/url)$'))"
+                          - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri nova_metadata_host nova_metadata_insecure ovn_nb_connection ovn_sb_connection ovsdb_connection '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(designate/url)$'))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides who is given passwords, tokens or files of the service: leave it out, and name the resources that it is to use in the spec'"
-                          - rule: "!(self.key in ['additional_primary_auth_methods', 'admin_project_domain_name', 'admin_project_name', 'admin_role', 'allow_anonymous_access', 'allow_insecure_admin_trust_cross_project_credentials_access', 'allow_insecure_application_credential_trust_escalation', 'assertion_prefix', 'auth_strategy', 'delay_auth_decision', 'disable_deep_image_inspection', 'enforce_new_defaults', 'enforce_scope', 'http_basic_auth_user_file', 'issuer_attribute', 'oauth2_authn_methods', 'oauth2_cert_dn_mapping_id', 'policy_default_rule', 'policy_dirs', 'policy_file', 'prohibited_implied_role', 'property_protection_file', 'remote_id_attribute', 'server_listen', 'service_token_roles', 'service_token_roles_required', 'show_multiple_locations', 'trusted_issuer', 'vmdk_allowed_types'] || (self.section + '/' + self.key).matches('(?i)^(auth/methods|keystone_authtoken/service_type|paste_deploy/flavor)$'))"
+                          - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides who is let in, and to what: leave it out, and give roles to users in Keystone'"
-                          - rule: "!(self.key in ['api_class', 'api_extensions_path', 'api_paste_config', 'available_filters', 'backdoor_port', 'backdoor_socket', 'capabilities', 'config_dir', 'config_file', 'config_source', 'core_plugin', 'dhcp_driver', 'dnsmasq_config_file', 'domain_config_dir', 'group', 'hbaapi_lib_path', 'helper_command', 'images_rbd_ceph_conf', 'kill_scripts_path', 'library_path', 'log_config', 'log_config_append', 'mkisofs_cmd', 'network_scheduler_driver', 'proxies', 'pybasedir', 'pydev_worker_debug_host', 'pydev_worker_debug_port', 'python_interpreter', 'quobyte_client_cfg', 'quota_driver', 'rbd_ceph_conf', 'rbd_store_ceph_conf', 'root_helper', 'root_helper_daemon', 'rootwrap_config', 'router_scheduler_driver', 'sql_pool_class', 'user', 'virt_mkfs', 'weight_classes', 'xmlsec1_binary'] || (self.section + '/' + self.key).matches('(?i)^(auth/application_credential|auth/ec2credential|auth/external|auth/mapped|auth/oauth1|crypto/namespace|key_manager/backend|remote_debug/host|remote_debug/port|secretstore/namespace)$'))"
+                          - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user api_extensions_path core_plugin dhcp_driver dnsmasq_config_file kill_scripts_path network_scheduler_driver quota_driver root_helper root_helper_daemon router_scheduler_driver '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides what code or command is run, or with whose rights: leave it out, and build what you need into the image'"
-                          - rule: "!(self.key in ['cpu_power_management', 'cpu_power_management_strategy', 'device_spec', 'images_volume_group', 'inject_partition', 'passthrough_whitelist', 'pci_passthrough_whitelist', 'pmem_namespaces', 'rng_dev_path'])"
-                            messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' takes for servers what is the node’s own, or changes the node for everybody on it: leave it out, and have the owner of the nodes prepare them'"
-                          - rule: "!(self.key in ['logging_context_format_string', 'logging_debug_format_suffix', 'logging_default_format_string', 'logging_exception_prefix'])"
+                          - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides how the lines of the log are written, and a password that is cut there is not known for one and is shown: leave it out'"
-                          - rule: "!(self.key in ['auth_plugin', 'auth_section', 'auth_type', 'bind_host', 'bind_port', 'compute_driver', 'default_backend', 'default_domain_id', 'default_domain_name', 'default_store', 'domain_id', 'domain_name', 'enabled_backends', 'enabled_crypto_plugins', 'enabled_secretstore_plugins', 'filesystem_store_datadir', 'filesystem_store_datadirs', 'host_href', 'instances_path', 'key_repository', 'lock_path', 'max_active_keys', 'mechanism_drivers', 'memcache_security_strategy', 'metadata_listen', 'metadata_listen_port', 'node_staging_uri', 'novncproxy_host', 'novncproxy_port', 'osapi_compute_listen', 'osapi_compute_listen_port', 'ovn_metadata_enabled', 'project_domain_id', 'project_domain_name', 'project_id', 'project_name', 'rabbit_quorum_queue', 'rabbit_transient_quorum_queue', 'region_name', 'service_metadata_proxy', 'state_path', 'stores', 'system_scope', 'tempdir', 'tenant_id', 'tenant_name', 'trust_id', 'user_domain_id', 'user_domain_name', 'user_id', 'user_name', 'username', 'virt_type'] || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host|credential/provider|receipt/provider|token/provider)$'))"
+                          - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username mechanism_drivers ovn_metadata_enabled bind_host bind_port state_path '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is set by the operator, whose other parts rely on it: leave it out, and use the field of the spec for it if there is one'"
-                          - rule: "!(self.key in ['external_dns_driver', 'firewall_driver', 'interface_driver', 'ipam_driver', 'service_plugins']) || !has(self.value) || self.value.matches('^[^.]*$')"
+                          - rule: "!(' external_dns_driver firewall_driver interface_driver ipam_driver service_plugins '.contains(' ' + self.key + ' ')) || !has(self.value) || self.value.matches('^[^.]*$')"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides what code is run: write the short names that the service has for its own, such as trunk, and no path'"
                           - rule: "!self.key.matches('[A-Z]')"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is read by no service, whose options have small letters only: write it so'"
-                          - rule: "!(self.section in ['constructor', 'hasOwnProperty', 'isPrototypeOf', 'propertyIsEnumerable', 'toLocaleString', 'toString', 'valueOf'])"
-                            messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is in a section that no service has: write one of its documented sections, such as DEFAULT'"
                         properties:
                           file:
                             type: string
@@ -1684,13 +1817,13 @@ spec:
                             type: string
                             maxLength: 64
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_.:-]*$')
+                              - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: "write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT"
                           key:
                             type: string
                             maxLength: 64
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_.]*$')
+                              - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: "write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file"
                           value:
                             type: string
@@ -1754,12 +1887,11 @@ spec:
                     release:
                       description: Release of OpenStack whose images are run; that of the whole by default.
                       type: string
-                      maxLength: 8
-                      x-kubernetes-validations:
-                        - rule: self.matches(r'^[0-9]{4}\.[12]$')
-                          message: write a release as year and half-year in quotes, such as "2026.1"
-                        - rule: "!self.matches(r'^[0-9]{4}\\.[12]$') || self in ['2025.1', '2025.2', '2026.1', '2026.2']"
-                          message: "this version runs OpenStack 2025.1, 2025.2, 2026.1, 2026.2: write one of these, or leave release out"
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
                     resources:
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
@@ -1917,28 +2049,24 @@ spec:
                         x-kubernetes-validations:
                           - rule: has(self.value) != has(self.values)
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' needs either value or values: write one of them'"
-                          - rule: "!has(self.values) || self.key in ['alias', 'forward_bridge_interface', 'notification_opt_out', 'pci_alias', 'reserved_huge_pages', 'service_provider', 'vmware_datastores'] || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
+                          - rule: "!has(self.values) || ' alias pci_alias reserved_huge_pages forward_bridge_interface '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' stands in a file once: write value instead of values'"
-                          - rule: "!(self.key in ['access_key', 'access_secret', 'access_token', 'admin_token', 'application_credential_secret', 'approle_role_id', 'approle_secret_id', 'asyncio_connection', 'asyncio_slave_connection', 'authorization_code', 'backend_argument', 'cinder_store_application_credential_id', 'cinder_store_application_credential_secret', 'cinder_store_password', 'client_secret', 'code', 'connection', 'connection_string', 'consumer_key', 'consumer_secret', 'fixed_key', 'ha_vrrp_auth_password', 'hmac_keys', 'host_password', 'idp_otp_key', 'invalid_password_hash_secret_key', 'kek', 'login', 'memcache_password', 'memcache_secret_key', 'metadata_encryption_key', 'metadata_proxy_shared_secret', 'nss_password', 'oauth2_client_secret', 'passcode', 'password', 'redis_password', 'root_token_id', 's3_store_access_key', 's3_store_secret_key', 'slave_connection', 'ssl_client_key_password', 'swift_store_application_credential_id', 'swift_store_application_credential_secret', 'swift_store_key', 'swift_store_user', 'token', 'transport_url', 'vmware_server_password'])"
+                          - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url host_password metadata_proxy_shared_secret approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is a credential, which everybody who may read this resource would read: leave it out, and use the fields of the spec that name a Secret'"
-                          - rule: "!(self.key in ['access_token_endpoint', 'api_servers', 'auth_endpoint', 'auth_uri', 'auth_url', 'barbican_endpoint', 'cinder_api_insecure', 'cinder_endpoint_template', 'cinder_store_auth_address', 'cloud_connector_url', 'connection_parameters', 'connection_uri', 'debug_middleware', 'device_authorization_endpoint', 'discovery_endpoint', 'endpoint', 'endpoint_override', 'endpoint_template', 'host_ip', 'http_proxy_information', 'https_insecure', 'identity_provider_url', 'idp_metadata_path', 'injected_network_template', 'insecure', 'live_migration_uri', 'memcache_servers', 'memcached_servers', 'nova_metadata_host', 'nova_metadata_insecure', 'oauth2_endpoint', 'otlp_endpoint', 'ovn_nb_connection', 'ovn_sb_connection', 'ovsdb_connection', 'public_endpoint', 'redirect_host', 'redirect_uri', 'redis_sentinels', 'redis_server', 's3_store_host', 'service_provider_endpoint', 'sso_callback_template', 'swift_store_auth_address', 'swift_store_auth_insecure', 'swift_store_config_file', 'swift_store_endpoint', 'tls_req_cert', 'trusted_dashboard', 'vault_url', 'vendordata_dynamic_targets', 'vendordata_jsonfile_path', 'verify_ssl', 'vmware_api_insecure', 'vmware_insecure', 'vmware_server_host', 'worker_self_reference_url', 'www_authenticate_uri'] || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/web|designate/url|dogtag_plugin/dogtag_host|kmip_plugin/host|ldap/url)$'))"
+                          - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri api_servers cloud_connector_url connection_uri endpoint_template host_ip injected_network_template live_migration_uri vendordata_dynamic_targets vendordata_jsonfile_path ovsdb_connection auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/web)$'))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides who is given passwords, tokens or files of the service: leave it out, and name the resources that it is to use in the spec'"
-                          - rule: "!(self.key in ['additional_primary_auth_methods', 'admin_project_domain_name', 'admin_project_name', 'admin_role', 'allow_anonymous_access', 'allow_insecure_admin_trust_cross_project_credentials_access', 'allow_insecure_application_credential_trust_escalation', 'assertion_prefix', 'auth_strategy', 'delay_auth_decision', 'disable_deep_image_inspection', 'enforce_new_defaults', 'enforce_scope', 'http_basic_auth_user_file', 'issuer_attribute', 'oauth2_authn_methods', 'oauth2_cert_dn_mapping_id', 'policy_default_rule', 'policy_dirs', 'policy_file', 'prohibited_implied_role', 'property_protection_file', 'remote_id_attribute', 'server_listen', 'service_token_roles', 'service_token_roles_required', 'show_multiple_locations', 'trusted_issuer', 'vmdk_allowed_types'] || (self.section + '/' + self.key).matches('(?i)^(auth/methods|keystone_authtoken/service_type|paste_deploy/flavor)$'))"
+                          - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required disable_deep_image_inspection server_listen vmdk_allowed_types auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides who is let in, and to what: leave it out, and give roles to users in Keystone'"
-                          - rule: "!(self.key in ['api_class', 'api_extensions_path', 'api_paste_config', 'available_filters', 'backdoor_port', 'backdoor_socket', 'capabilities', 'config_dir', 'config_file', 'config_source', 'core_plugin', 'dhcp_driver', 'dnsmasq_config_file', 'domain_config_dir', 'group', 'hbaapi_lib_path', 'helper_command', 'images_rbd_ceph_conf', 'kill_scripts_path', 'library_path', 'log_config', 'log_config_append', 'mkisofs_cmd', 'network_scheduler_driver', 'proxies', 'pybasedir', 'pydev_worker_debug_host', 'pydev_worker_debug_port', 'python_interpreter', 'quobyte_client_cfg', 'quota_driver', 'rbd_ceph_conf', 'rbd_store_ceph_conf', 'root_helper', 'root_helper_daemon', 'rootwrap_config', 'router_scheduler_driver', 'sql_pool_class', 'user', 'virt_mkfs', 'weight_classes', 'xmlsec1_binary'] || (self.section + '/' + self.key).matches('(?i)^(auth/application_credential|auth/ec2credential|auth/external|auth/mapped|auth/oauth1|crypto/namespace|key_manager/backend|remote_debug/host|remote_debug/port|secretstore/namespace)$'))"
+                          - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user available_filters images_rbd_ceph_conf mkisofs_cmd quobyte_client_cfg rbd_ceph_conf virt_mkfs weight_classes hbaapi_lib_path rootwrap_config pybasedir api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(remote_debug/host|remote_debug/port|key_manager/backend)$'))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides what code or command is run, or with whose rights: leave it out, and build what you need into the image'"
-                          - rule: "!(self.key in ['cpu_power_management', 'cpu_power_management_strategy', 'device_spec', 'images_volume_group', 'inject_partition', 'passthrough_whitelist', 'pci_passthrough_whitelist', 'pmem_namespaces', 'rng_dev_path'])"
+                          - rule: "!(' cpu_power_management cpu_power_management_strategy device_spec images_volume_group inject_partition passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' takes for servers what is the node’s own, or changes the node for everybody on it: leave it out, and have the owner of the nodes prepare them'"
-                          - rule: "!(self.key in ['logging_context_format_string', 'logging_debug_format_suffix', 'logging_default_format_string', 'logging_exception_prefix'])"
+                          - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides how the lines of the log are written, and a password that is cut there is not known for one and is shown: leave it out'"
-                          - rule: "!(self.key in ['auth_plugin', 'auth_section', 'auth_type', 'bind_host', 'bind_port', 'compute_driver', 'default_backend', 'default_domain_id', 'default_domain_name', 'default_store', 'domain_id', 'domain_name', 'enabled_backends', 'enabled_crypto_plugins', 'enabled_secretstore_plugins', 'filesystem_store_datadir', 'filesystem_store_datadirs', 'host_href', 'instances_path', 'key_repository', 'lock_path', 'max_active_keys', 'mechanism_drivers', 'memcache_security_strategy', 'metadata_listen', 'metadata_listen_port', 'node_staging_uri', 'novncproxy_host', 'novncproxy_port', 'osapi_compute_listen', 'osapi_compute_listen_port', 'ovn_metadata_enabled', 'project_domain_id', 'project_domain_name', 'project_id', 'project_name', 'rabbit_quorum_queue', 'rabbit_transient_quorum_queue', 'region_name', 'service_metadata_proxy', 'state_path', 'stores', 'system_scope', 'tempdir', 'tenant_id', 'tenant_name', 'trust_id', 'user_domain_id', 'user_domain_name', 'user_id', 'user_name', 'username', 'virt_type'] || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host|credential/provider|receipt/provider|token/provider)$'))"
+                          - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type tempdir state_path '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is set by the operator, whose other parts rely on it: leave it out, and use the field of the spec for it if there is one'"
-                          - rule: "!(self.key in ['external_dns_driver', 'firewall_driver', 'interface_driver', 'ipam_driver', 'service_plugins']) || !has(self.value) || self.value.matches('^[^.]*$')"
-                            messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' decides what code is run: write the short names that the service has for its own, such as trunk, and no path'"
                           - rule: "!self.key.matches('[A-Z]')"
                             messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is read by no service, whose options have small letters only: write it so'"
-                          - rule: "!(self.section in ['constructor', 'hasOwnProperty', 'isPrototypeOf', 'propertyIsEnumerable', 'toLocaleString', 'toString', 'valueOf'])"
-                            messageExpression: "self.key + ' of [' + self.section + '] in ' + self.file + ' is in a section that no service has: write one of its documented sections, such as DEFAULT'"
                         properties:
                           file:
                             type: string
@@ -1948,13 +2076,13 @@ spec:
                             type: string
                             maxLength: 64
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_.:-]*$')
+                              - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: "write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT"
                           key:
                             type: string
                             maxLength: 64
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^[A-Za-z][A-Za-z0-9_.]*$')
+                              - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: "write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file"
                           value:
                             type: string
@@ -1996,8 +2124,10 @@ spec:
                   message: "storageBackend ceph and lvm are not done in this version: leave it out, or write pvc"
                 - rule: self.networkBackend == 'ovn'
                   message: "networkBackend ovs is not done in this version: leave it out, or write ovn"
-                - rule: "!self.tls.enabled && !has(self.tls.issuerRef)"
-                  message: "tls is not done in this version: leave it out, and put a proxy that speaks TLS before the APIs"
+                - rule: "!has(self.tls.issuerRef)"
+                  message: "tls.issuerRef is not done in this version: leave it out, or write caSecretName, the Secret of an authority"
+                - rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'"
+                  message: 'what runs on nodes is let in by their addresses: write networkPolicy.nodeCIDRs, such as ["10.0.0.0/24"]'
                 - rule: self.networkBackend != 'ovn' || has(self.ovnNetwork) || has(self.neutron.ovnRef)
                   message: "networkBackend ovn needs an OVN: write ovnNetwork: {}, or the name of an OVNNetwork in neutron.ovnRef"
                 - rule: "!has(self.ovnNetwork) || !has(self.neutron.ovnRef)"
@@ -2127,6 +2257,18 @@ spec:
                     - Identity
                     - CoreServices
                     - Ready
+                publicEndpoint:
+                  description: Where users outside of the cluster log in.
+                  type: string
+                  maxLength: 300
+                release:
+                  description: "Of which releases its services are: two while it goes from one to the other."
+                  type: string
+                  maxLength: 40
+                wayBack:
+                  description: "While it goes to another release: whether it could go back, and how."
+                  type: string
+                  maxLength: 200
                 progress:
                   description: How many services are Ready, of how many.
                   type: string
@@ -2157,6 +2299,10 @@ spec:
                         type: string
                         maxLength: 64
                         description: Where its machine is.
+                      release:
+                        description: Of which release of OpenStack it is, or becomes.
+                        type: string
+                        maxLength: 16
                       waitingFor:
                         description: What it waits for.
                         type: string

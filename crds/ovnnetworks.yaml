@@ -75,12 +75,11 @@ spec:
                 release:
                   description: "Release of OpenStack whose images are run. Default: what exists stays at its release; what is new is of 2026.1."
                   type: string
-                  maxLength: 8
-                  x-kubernetes-validations:
-                    - rule: self.matches(r'^[0-9]{4}\.[12]$')
-                      message: write a release as year and half-year in quotes, such as "2026.1"
-                    - rule: "!self.matches(r'^[0-9]{4}\\.[12]$') || self in ['2025.1', '2025.2', '2026.1', '2026.2']"
-                      message: "this version runs OpenStack 2025.1, 2025.2, 2026.1, 2026.2: write one of these, or leave release out"
+                  enum:
+                    - "2025.1"
+                    - "2025.2"
+                    - "2026.1"
+                    - "2026.2"
                 resources:
                   x-kubernetes-validations:
                     - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
@@ -237,6 +236,20 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^(tcp|ssl):[A-Za-z0-9.:-]+$')
                       message: write a northbound database as tcp:HOST:PORT, such as tcp:ovn.example.com:6641
+                networkPolicy:
+                  description: "Lets nobody into the Pods who has no business there; {} is enough. Default: anybody of the cluster."
+                  type: object
+                  properties:
+                    nodeCIDRs:
+                      description: "Addresses of the nodes: what runs on their own network, such as computes, is let in by nothing else."
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 43
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
+                            message: write a range of addresses, such as 10.0.0.0/24
                 deletionPolicy:
                   default: Retain
                   description: Whether data, passwords and keys stay when this resource is deleted (Retain) or go with it (Delete).

@@ -6,6 +6,7 @@ import { stringify } from 'yaml';
 import { crdFor } from '../src/machines/engine/documents/crd.ts';
 import { imagePolicyFor } from '../src/machines/engine/documents/image-policy.ts';
 import { leaseRules, ownRules, rulesFor, type PolicyRule } from '../src/machines/engine/documents/rbac.ts';
+import { reachFor } from '../src/machines/engine/documents/reach.ts';
 import { referenceFor } from '../src/machines/engine/documents/reference.ts';
 import { defaultSettings } from '../src/machines/engine/settings.ts';
 import { GROUP } from '../src/machines/engine/resource.ts';
@@ -87,6 +88,7 @@ files.set(
 );
 files.set('docs/kinds.md', referenceFor(kinds));
 files.set('docs/troubleshooting.md', troubleshooting());
+files.set('docs/reach.md', reachFor(kinds));
 for (const kind of kinds) {
   const graph = graphOf(kind);
   const path = `visualizations/${kind.declaration.kind.toLowerCase()}`;

@@ -53,6 +53,7 @@ export default defineConfig({
         items: [
           page('Install', '/install'),
           page('Your first cloud', '/first-cloud'),
+          page('Use your cloud', '/use-your-cloud'),
           page('For one namespace', '/namespaces'),
           page('From Git', '/gitops'),
           page('Images, mirrors, who may what', '/images'),
@@ -63,7 +64,11 @@ export default defineConfig({
         text: 'Run',
         items: [
           page('Day to day', '/tasks'),
+          page('From outside', '/public-endpoints'),
+          page('TLS', '/tls'),
+          page('Who may reach whom', '/reach'),
           page('High availability', '/availability'),
+          page('Another release', '/upgrade'),
           page('Computes and networks on nodes', '/nodes'),
           page('Pages and API', '/web'),
           page('Monitoring', '/monitoring'),

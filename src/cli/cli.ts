@@ -21,5 +21,7 @@ export interface Cli {
   readonly answers: (url: string) => Promise<boolean>;
   readonly clock: Clock;
   readonly print: (text: string) => void;
+  /** Whether a person sees what is printed; else it goes into a file or another program. */
+  readonly isTerminal: boolean;
   readonly complain: (text: string) => void;
 }

@@ -4,6 +4,8 @@ import type { KubeObject } from '../kube/object.ts';
 import type { Kind } from '../machines/engine/kind.ts';
 import { Misuse } from '../misuse.ts';
 import { sorted, summaryOf, type Summary } from '../web/instances.ts';
+import { isMadeBy } from '../web/made.ts';
+import type { Cli } from './cli.ts';
 import { pageByPage } from './held.ts';
 
 /** A resource as it was read, with its line. */
@@ -11,6 +13,15 @@ export interface Entry {
   readonly kind: Kind;
   readonly cr: KubeObject;
   readonly summary: Summary;
+}
+
+/** What a verb that is about one cloud is given. */
+export interface CloudVerb {
+  readonly cli: Cli;
+  readonly client: KubeClient;
+  /** All resources of the namespace. */
+  readonly all: readonly Entry[];
+  readonly words: readonly string[];
 }
 
 /** All resources that may be read; a kind whose CRD is not there has none. With the time, old statuses are doubted. */
@@ -49,11 +60,13 @@ async function readKind(
 export function pick(kinds: readonly Kind[], entries: readonly Entry[], words: readonly string[]): Entry {
   const [wanted = '', name = ''] = words.length === 1 ? (words[0] ?? '').split('/') : words;
   if (wanted === '' || words.length > 2) throw new Misuse('say which resource: KIND/NAME, such as keystone/keystone');
-  const called = entries.filter(({ summary }) => name === '' && summary.name === wanted);
-  if (!isKind(kinds, wanted) && called[0] !== undefined) {
-    if (called.length === 1) return called[0];
-    const those = called.map(({ summary }) => `${summary.kind.toLowerCase()}/${summary.name}`).join(', ');
-    throw new Misuse(`say which '${wanted}': ${those}`);
+  if (name === '' && !isKind(kinds, wanted)) {
+    const called = entries.filter(({ summary }) => summary.name === wanted);
+    if (called.length === 1 && called[0] !== undefined) return called[0];
+    const labels = (some: readonly Entry[]): string =>
+      some.map(({ summary }) => `${summary.kind.toLowerCase()}/${summary.name}`).join(', ');
+    if (called.length > 1) throw new Misuse(`say which '${wanted}': ${labels(called)}`);
+    throw new Misuse(`there is no '${wanted}' here; there is ${labels(entries)} (another namespace? -n NAMESPACE)`);
   }
   const kind = kindNamed(kinds, wanted);
   const ofKind = entries.filter((candidate) => candidate.kind === kind);
@@ -68,6 +81,23 @@ export function pick(kinds: readonly Kind[], entries: readonly Entry[], words: r
   throw new Misuse(
     `there is no ${kind.declaration.kind} '${name}' here${others.length === 0 ? '' : `; there is ${others.join(', ')}`} (another namespace? -n NAMESPACE)`,
   );
+}
+
+/**
+ * The one of a kind behind what is named: itself, or what a control plane of that name has made; the only one where nothing
+ * is named. `lack` ends the sentence about what has none.
+ */
+export function pickBehind(
+  { cli: { kinds }, all, words }: Pick<CloudVerb, 'cli' | 'all' | 'words'>,
+  kind: string,
+  lack: string,
+): Entry {
+  const some = all.filter(({ summary }) => summary.kind === kind);
+  const named = some.find(({ summary }) => words.length === 1 && summary.name === words[0]);
+  const entry = named ?? pick(kinds, all, words.length === 0 ? [kind] : words);
+  const found = some.find((one) => one === entry || isMadeBy(one.cr, entry.cr));
+  if (found !== undefined) return found;
+  throw new Misuse(`${entry.summary.kind}/${entry.summary.name} ${lack}`);
 }
 
 /** The one that `Keystone`, `keystone` or `keystones` names. */

@@ -48,6 +48,7 @@ void run(process.argv.slice(2), {
       () => false,
     ),
   clock: systemClock,
+  isTerminal: process.stdout.isTTY,
   print: (text) => void process.stdout.write(text),
   complain: (text) => void process.stderr.write(text),
 }).then((code) => {

@@ -377,6 +377,15 @@ describe('kubectl openstack', () => {
     expect(cloud.cr('Keystone', 'keystone')?.metadata.annotations?.['openstack.k8s.io/retry']).toMatch(/^\d{4}-/);
   });
 
+  it('rotate takes the resource and what of it, and the resource alone for what there is', async () => {
+    await bringUp();
+    const annotations = () => cloud.cr('Keystone', 'keystone')?.metadata.annotations;
+    expect(await say('rotate', 'keystone/keystone', 'db-password')).toBe(0);
+    expect(annotations()?.[Annotation.rotate]).toMatch(/^db-password=\d{4}-/);
+    expect(await say('rotate', 'keystone')).toBe(3);
+    expect(err).toContain('say what of Keystone/keystone: db-password, admin-password, fernet-keys');
+  });
+
   it.each([
     [['wy', 'x/y'], "there is no command 'wy'"],
     [['trace'], 'say which resource'],
@@ -386,6 +395,8 @@ describe('kubectl openstack', () => {
     [['status', '--nonsense'], 'nonsense'],
     [['history', '--since', 'noon'], "--since wants a span such as 90s, 30m, 1h or 2d, not 'noon'"],
     [['why', '-w'], '-w goes with status, as text'],
+    [['status', '--internal'], '--internal goes with clouds-yaml'],
+    [['why', 'nobody'], "there is no 'nobody' here; there is keystone/keystone (another namespace? -n NAMESPACE)"],
   ])('says what is wrong with %j', async (args, said) => {
     await cloud.apply('Keystone', 'keystone');
     expect(await say(...args)).toBe(3);

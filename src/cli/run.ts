@@ -10,31 +10,23 @@ import { version } from '../version.ts';
 import { mermaidOf } from '../web/diagram/mermaid.ts';
 import { renderSvg } from '../web/diagram/svg.ts';
 import { happeningsOf, type Happening } from '../web/past/happenings.ts';
-import { isOpen, patienceMs } from '../web/instances.ts';
+import { isOpen } from '../web/instances.ts';
 import { historyOf, liveOverlay } from '../web/overlay.ts';
 import { byUrgency } from '../web/stories.ts';
 import { adopt } from './adopt.ts';
 import { lacksIn, mergedAlike, rootOf, traceOf, whyOf, type Why } from './answers.ts';
+import { backup } from './backup.ts';
 import { bundle } from './bundle.ts';
 import type { Cli } from './cli.ts';
-import { pick, readCloud, type Entry } from './cloud.ts';
+import { pick, type Entry } from './cloud.ts';
+import { cloudsYaml } from './clouds-yaml.ts';
+import { readWithDoubt } from './doubt.ts';
 import { whyEmpty } from './empty.ts';
 import { leftovers } from './leftovers.ts';
-import { home, homeOf, lackOf, pulseOf, remedyOf, tellVersion } from './operator.ts';
+import { home, lackOf, tellVersion } from './operator.ts';
 import { reportOf } from './pod.ts';
 import { rotate } from './rotate.ts';
-import {
-  changesText,
-  heardText,
-  historyText,
-  lacksText,
-  silenceText,
-  statusText,
-  traceText,
-  unreadText,
-  whyAllText,
-  whyText,
-} from './text.ts';
+import { changesText, heardText, historyText, lacksText, statusText, traceText, whyAllText, whyText } from './text.ts';
 import { uninstall } from './uninstall.ts';
 import { verify } from './verify/verify.ts';
 
@@ -54,6 +46,8 @@ export const usage = `kubectl openstack: why is my cloud not ready?
   leftovers [KIND/NAME]  what deleted resources have left: passwords, keys and volumes; --delete takes it away for good
   uninstall              deletes all resources in the right order, and tells what is left; of the namespace, or -A
   verify                 uses the cloud as a user would: token, image, network, server; and takes it all away
+  clouds-yaml [NAME]     the file by which openstack is the user admin of a cloud: > clouds.yaml
+  backup [KIND/NAME]     all databases of a cloud as SQL: > cloud.sql
   ui                     a way to the operator's pages, until Ctrl-C
   bundle                 all that a bug report needs of a namespace, without what its Secrets hold: > cloud.txt
   version                of this program, and which image the operator has
@@ -68,6 +62,7 @@ export const usage = `kubectl openstack: why is my cloud not ready?
   -o, --output FORMAT    text or json; of graph: svg, mermaid or json
       --kubeconfig FILE  default: KUBECONFIG, ~/.kube/config
       --context NAME     of the kubeconfig
+      --internal         with clouds-yaml: by the address inside the cluster, also where there is a public one
       --port PORT        with ui: on this machine (8081)
       --version          of this program alone
 
@@ -191,7 +186,18 @@ export async function run(args: readonly string[], cli: Cli): Promise<number> {
 }
 
 /** Commands with ways of their own. */
-const deeds = ['rotate', 'adopt', 'leftovers', 'uninstall', 'bundle', 'verify', 'version', 'ui'];
+const deeds = [
+  'rotate',
+  'adopt',
+  'leftovers',
+  'uninstall',
+  'bundle',
+  'verify',
+  'clouds-yaml',
+  'backup',
+  'version',
+  'ui',
+];
 
 async function dispatch(args: readonly string[], cli: Cli): Promise<number> {
   const { values, positionals } = parseArgs({
@@ -209,6 +215,7 @@ async function dispatch(args: readonly string[], cli: Cli): Promise<number> {
       timeout: { type: 'string', default: '15m' },
       yes: { type: 'boolean', short: 'y', default: false },
       delete: { type: 'boolean', default: false },
+      internal: { type: 'boolean', default: false },
       watch: { type: 'boolean', short: 'w', default: false },
       port: { type: 'string', default: '8081' },
     },
@@ -232,6 +239,7 @@ async function dispatch(args: readonly string[], cli: Cli): Promise<number> {
     throw new Misuse(`-o is text or json, not '${format}'`);
   if (values.watch && (command !== 'status' || format !== 'text')) throw new Misuse('-w goes with status, as text');
   if (values.delete && command !== 'leftovers') throw new Misuse('--delete goes with leftovers');
+  if (values.internal && command !== 'clouds-yaml') throw new Misuse('--internal goes with clouds-yaml');
   const since = values.since === undefined ? 0 : cli.clock.now() - spanIn('--since', values.since);
   const limitMs = spanIn('--timeout', values.timeout);
   const isSure = values.yes;
@@ -264,9 +272,10 @@ async function dispatch(args: readonly string[], cli: Cli): Promise<number> {
   }
   const read = async (): Promise<Asked> => {
     const { all, doubts, heard } = await readWithDoubt(client, cli, namespace);
-    const isOne = one !== undefined && survey === undefined;
-    const entries = all.length === 0 || (words.length === 0 && !isOne) ? all : [pick(cli.kinds, all, words)];
-    if (doubts !== told) (command === 'graph' || format !== 'text' ? cli.complain : cli.print)(doubts);
+    const isAll = survey === undefined || all.length === 0 || words.length === 0;
+    const entries = isAll ? all : [pick(cli.kinds, all, words)];
+    const isFile = ['graph', 'clouds-yaml', 'backup'].includes(command) || format !== 'text';
+    if (doubts !== told) (isFile ? cli.complain : cli.print)(doubts);
     told = doubts;
     return { entries, all, format, withNamespace, since, heard, cli, client };
   };
@@ -287,42 +296,13 @@ async function dispatch(args: readonly string[], cli: Cli): Promise<number> {
     if (code !== 0 && format === 'text') await surveys['why']?.(await read());
     return code;
   }
+  if (command === 'clouds-yaml') return cloudsYaml({ cli, client, all: asked.all, words, isInternal: values.internal });
+  if (command === 'backup') return backup({ cli, client, all: asked.all, words, where });
   if (command === 'rotate') return rotate(asked.all, words, cli, client);
   const entry = pick(cli.kinds, asked.all, words);
   if (command === 'adopt') return adopt(entry, cli, client, isSure);
   await one?.(entry, asked.all, format, cli, client);
   return command === 'why' || command === 'trace' ? exitCodeOf([entry]) : 0;
-}
-
-/** All resources; those that no operator looks after are as nobody knows, and why is said. */
-async function readWithDoubt(
-  client: KubeClient,
-  { kinds, clock }: Cli,
-  namespace: string | undefined,
-): Promise<{ readonly all: readonly Entry[]; readonly doubts: string; readonly heard: string | undefined }> {
-  const all = await readCloud(client, kinds, namespace, clock.now());
-  // One that was just made bears no name of an operator yet.
-  const isNew = ({ cr: { metadata } }: Entry): boolean =>
-    clock.now() - Date.parse(metadata.creationTimestamp ?? '') < patienceMs;
-  const homes = new Set(all.filter((entry) => !isNew(entry)).map(({ cr }) => homeOf(cr)));
-  const pulses = new Map(
-    await Promise.all([...homes].map(async (place) => [place, await pulseOf(client, clock, place)] as const)),
-  );
-  const doubts = await Promise.all(
-    [...pulses].map(async ([place, pulse]) => {
-      if (pulse.is === 'there') return '';
-      if (pulse.is === 'unread') return unreadText(place);
-      return silenceText(pulse, await remedyOf(client, place), clock.now());
-    }),
-  );
-  const isSilent = ({ cr }: Entry): boolean => ['silent', 'absent'].includes(pulses.get(homeOf(cr))?.is ?? '');
-  return {
-    all: all.map((entry) =>
-      isSilent(entry) ? { ...entry, summary: { ...entry.summary, standing: 'unknown' } } : entry,
-    ),
-    doubts: doubts.join(''),
-    heard: [...pulses.values()].flatMap((pulse) => (pulse.is === 'there' ? [pulse.at] : [])).sort()[0],
-  };
 }
 
 /** Tells of each change as it is seen, and ends when all is Ready. */

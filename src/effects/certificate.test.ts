@@ -1,6 +1,10 @@
+import { execFileSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { systemRandom } from '../runtime/system.ts';
 import { seeded } from '../sandbox/test-world.ts';
@@ -44,12 +48,56 @@ describe('a certificate of members', () => {
     expect(member.validToDate.getUTCFullYear()).toBe(9999);
   });
 
+  it('is good for its names', () => {
+    const cert = certificateFor(signingKey(systemRandom), 'member', systemRandom, ['db.cloud.svc', 'a.example']);
+    const read = new X509Certificate(cert);
+    expect(read.subjectAltName).toBe('DNS:db.cloud.svc, DNS:a.example');
+    expect([read.checkHost('db.cloud.svc'), read.checkHost('other.cloud.svc')]).toEqual(['db.cloud.svc', undefined]);
+  });
+
   it('is read whatever its random bytes are', () => {
     for (let seed = 0; seed < 200; seed++) {
       const random = seeded(seed);
       const read = new X509Certificate(certificateFor(signingKey(random), 'member', random));
       expect(read.serialNumber).toMatch(/^[4-7][0-9A-F]{31}$/);
     }
+  });
+
+  it.each([
+    { what: 'RSA', make: ['-newkey', 'rsa:2048'] },
+    { what: 'an elliptic curve', make: ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256'] },
+    { what: 'Ed25519', make: ['-newkey', 'ed25519'] },
+  ])('is signed by an authority of $what that a person has, and found good by OpenSSL', ({ make }) => {
+    const folder = mkdtempSync(join(tmpdir(), 'authority-'));
+    const openssl = (...args: string[]) =>
+      execFileSync('openssl', args, { cwd: folder, encoding: 'utf8', stdio: 'pipe' });
+    const request = [
+      'req',
+      '-x509',
+      '-nodes',
+      '-keyout',
+      'ca.key',
+      '-out',
+      'ca.crt',
+      '-subj',
+      '/O=Größe/CN=a cloud',
+      '-addext',
+      'keyUsage=critical,keyCertSign',
+    ];
+    openssl(...request, ...make);
+    const read = (file: string): string => readFileSync(join(folder, file), 'utf8');
+    const by = { certificate: read('ca.crt'), key: read('ca.key') };
+    const cert = certificateFor(signingKey(systemRandom), 'member', systemRandom, ['a.ns.svc'], by);
+    writeFileSync(join(folder, 'tls.crt'), cert);
+    const strictly = ['verify', '-x509_strict', '-CAfile', 'ca.crt', '-verify_hostname'];
+    expect(openssl(...strictly, 'a.ns.svc', 'tls.crt')).toBe('tls.crt: OK\n');
+    expect(() => openssl(...strictly, 'b.ns.svc', 'tls.crt')).toThrow('hostname mismatch');
+    const stranger = { ...by, key: signingKey(systemRandom) };
+    expect(() => certificateFor(stranger.key, 'member', systemRandom, [], stranger)).toThrow(
+      'not that of its certificate',
+    );
+    expect(() => certificateFor(by.key, 'member', systemRandom, [], { ...by, certificate: cert })).toThrow('CA:TRUE');
+    rmSync(folder, { recursive: true });
   });
 
   it('lets in who has it, and no other', async () => {

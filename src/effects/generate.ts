@@ -1,7 +1,7 @@
 import { isApiError } from '../kube/errors.ts';
-import { Builtin } from '../kube/object.ts';
-import type { Due } from '../machines/engine/child.ts';
-import { fresh } from './material.ts';
+import { Builtin, type KubeObject } from '../kube/object.ts';
+import type { Due, Generators } from '../machines/engine/child.ts';
+import { fresh, othersFor, type Others } from './material.ts';
 import type { Hands } from './ports.ts';
 import { takeBack } from './reclaim.ts';
 
@@ -12,11 +12,29 @@ import { takeBack } from './reclaim.ts';
 export async function generate(due: Extract<Due, { verb: 'generate' }>, hands: Hands): Promise<void> {
   const { client, remember, signal } = hands;
   if (due.again && (await takeBack(Builtin.Secret, due.object, hands))) return;
-  const object = { ...due.object, type: 'Opaque', data: fresh(due.keys, hands.random) };
+  const others = await othersOf(due.keys, due.object.metadata.namespace, hands);
+  const object = { ...due.object, type: 'Opaque', data: fresh(due.keys, hands.random, others) };
   try {
     remember(Builtin.Secret, await client.create(Builtin.Secret, object, { signal }));
   } catch (error) {
     if (!isApiError(error, 'AlreadyExists', 'Conflict') || !(await takeBack(Builtin.Secret, due.object, hands)))
       throw error;
   }
+}
+
+/** The Secrets by which something is made, read now and kept nowhere. */
+export async function othersOf(
+  keys: Generators,
+  namespace = '',
+  { client, signal }: Pick<Hands, 'client' | 'signal'>,
+): Promise<Others> {
+  const read = othersFor(keys).map(async (name) => {
+    const { data = {} } = await client.get<KubeObject & { data?: Record<string, string> }>(
+      Builtin.Secret,
+      { namespace, name },
+      { signal },
+    );
+    return [name, data] as const;
+  });
+  return Object.fromEntries(await Promise.all(read));
 }

@@ -6,15 +6,26 @@ const fernetBytes = 32;
 
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
+/** Other Secrets that something is made by: name → `data`. */
+export type Others = Readonly<Record<string, Readonly<Record<string, string>>>>;
+
+/** Their names. */
+export function othersFor(keys: Generators): readonly string[] {
+  const names = Object.values(keys).map((generator) =>
+    generator.make === 'copy' ? generator.of : generator.make === 'certificate' ? generator.by : undefined,
+  );
+  return [...new Set(names)].filter((name) => name !== undefined);
+}
+
 /** Fresh values for every key, base64 as a Secret's `data` has them. */
-export function fresh(keys: Generators, random: Random): Record<string, string> {
+export function fresh(keys: Generators, random: Random, others: Others = {}): Record<string, string> {
   const data: Record<string, string> = {};
   for (const [name, generator] of Object.entries(keys)) {
     if (generator.make === 'fernet') {
       // As `keystone-manage fernet_setup` leaves it: 0 is staged, 1 is the primary.
       data['0'] = base64(key(fernetBytes, random));
       data['1'] = base64(key(fernetBytes, random));
-    } else data[name] = base64(one(generator, data, random));
+    } else data[name] = base64(one(generator, data, random, others));
   }
   return data;
 }
@@ -27,6 +38,7 @@ export function rotated(
   keys: Generators,
   data: Readonly<Record<string, string>>,
   random: Random,
+  others: Others = {},
 ): Record<string, string | null> {
   const next: Record<string, string | null> = {};
   for (const [name, generator] of Object.entries(keys)) {
@@ -39,7 +51,7 @@ export function rotated(
       next['0'] = base64(key(fernetBytes, random));
       const old = numbers.filter((number) => number > 0).sort((a, b) => a - b);
       for (const number of old.slice(0, Math.max(0, old.length + 2 - generator.keep))) next[String(number)] = null;
-    } else next[name] = base64(one(generator, next, random));
+    } else next[name] = base64(one(generator, next, random, others));
   }
   return next;
 }
@@ -49,6 +61,7 @@ function one(
   generator: Exclude<Generator, { make: 'fernet' }>,
   made: Readonly<Record<string, string | null>>,
   random: Random,
+  others: Others,
 ): string {
   switch (generator.make) {
     case 'password':
@@ -57,8 +70,14 @@ function one(
       return key(generator.bytes, random);
     case 'signing key':
       return signingKey(random);
-    case 'certificate':
-      return certificateFor(Buffer.from(made[generator.of] ?? '', 'base64').toString(), generator.as, random);
+    case 'copy':
+      return textOf(others[generator.of]?.[generator.key]);
+    case 'certificate': {
+      const { of, as, names, by } = generator;
+      const signer = by === undefined ? undefined : (others[by] ?? {});
+      const authority = signer && { certificate: textOf(signer['tls.crt']), key: textOf(signer['tls.key']) };
+      return certificateFor(textOf(made[of]), as, random, names, authority);
+    }
   }
 }
 
@@ -76,6 +95,10 @@ function password(length: number, random: Random): string {
 /** Random bytes in URL-safe base64 with padding. */
 function key(bytes: number, random: Random): string {
   return Buffer.from(random.bytes(bytes)).toString('base64').replaceAll('+', '-').replaceAll('/', '_');
+}
+
+function textOf(base64: string | null | undefined): string {
+  return Buffer.from(base64 ?? '', 'base64').toString();
 }
 
 function base64(text: string): string {

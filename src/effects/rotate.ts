@@ -2,6 +2,7 @@ import { ApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { Due } from '../machines/engine/child.ts';
+import { othersOf } from './generate.ts';
 import { rotated } from './material.ts';
 import type { Hands } from './ports.ts';
 
@@ -19,9 +20,10 @@ export async function rotate(due: Extract<Due, { verb: 'rotate' }>, hands: Hands
   if (last !== undefined && last >= due.at) return;
   const nonce = due.nonce === undefined ? {} : { [Annotation.rotatedFor]: due.nonce };
   const { uid, resourceVersion } = live.metadata;
+  const others = await othersOf(due.keys, due.ref.namespace, hands);
   const patch = {
     metadata: { uid, resourceVersion, annotations: { [Annotation.rotatedAt]: due.at, ...nonce } },
-    data: rotated(due.keys, (live['data'] ?? {}) as Record<string, string>, random),
+    data: rotated(due.keys, (live['data'] ?? {}) as Record<string, string>, random, others),
   };
   remember(Builtin.Secret, await client.mergePatch(Builtin.Secret, due.ref, patch, { signal }));
 }

@@ -50,6 +50,8 @@ export interface ResourceType {
   readonly kind: string;
   readonly plural: string;
   readonly namespaced: boolean;
+  /** A cluster may go without it. */
+  readonly isOptional?: true;
 }
 
 export interface ObjectRef {
@@ -94,6 +96,8 @@ export const Builtin = {
   Lease: builtin('coordination.k8s.io', 'v1', 'Lease', 'leases'),
   Event: builtin('events.k8s.io', 'v1', 'Event', 'events'),
   PodDisruptionBudget: builtin('policy', 'v1', 'PodDisruptionBudget', 'poddisruptionbudgets'),
+  Ingress: builtin('networking.k8s.io', 'v1', 'Ingress', 'ingresses'),
+  NetworkPolicy: builtin('networking.k8s.io', 'v1', 'NetworkPolicy', 'networkpolicies'),
   EndpointSlice: builtin('discovery.k8s.io', 'v1', 'EndpointSlice', 'endpointslices'),
   Node: builtin('', 'v1', 'Node', 'nodes', false),
   CustomResourceDefinition: builtin(
@@ -104,3 +108,9 @@ export const Builtin = {
     false,
   ),
 } as const satisfies Record<string, ResourceType>;
+
+/** Of Gateway API, which is installed by those who want it. */
+export const HTTPRoute: ResourceType = {
+  ...builtin('gateway.networking.k8s.io', 'v1', 'HTTPRoute', 'httproutes'),
+  isOptional: true,
+};

@@ -5,12 +5,14 @@ import { childName, type Scope } from './engine/scope.ts';
 import { acceptedData, databaseFiles, databaseMade, databaseOf } from './parts/data/database.ts';
 import { databaseSecrets, generated } from './parts/data/secret.ts';
 import { configFiles } from './parts/data/config.ts';
-import { apiColumn, apiStatus, serviceUrl, wsgiApi } from './parts/openstack/api.ts';
+import { apiColumn, apiStatus, endpointsOf, publicUrl, serviceUrl, wsgiApi } from './parts/openstack/api.ts';
 import { catalogFiles, otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
+import { apiCertificate } from './parts/openstack/api-tls.ts';
 import { extraConfig } from './parts/openstack/extra-config.ts';
 import { authtokenSection, missingIdentity, servicePassword } from './parts/openstack/identity.ts';
 import { commonSections, databaseSection, osloConfig } from './parts/openstack/oslo.ts';
 import { catalogStep, cleanUpFor, databaseStep, schemaStep } from './parts/openstack/steps.ts';
+import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { imageFor, type Mount } from './parts/pods/pod-spec.ts';
 import { bin, configMounts } from './parts/pods/program.ts';
 import { uwsgiFiles } from './parts/pods/uwsgi.ts';
@@ -46,12 +48,14 @@ export const barbican = defineKind(
   {
     version: 1,
     scales: 'api',
+    api: { port },
     recordOn: 'db-password',
     uses: serviceUses,
     steps: {
       SecretsReady: {
         about: 'Passwords, the key that seals the stored secrets, and the configuration exist.',
         apply: [
+          ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
           servicePassword<Spec>(),
           generated<Spec>({
@@ -60,15 +64,20 @@ export const barbican = defineKind(
             irreplaceable: databaseMade,
             seals: true,
           }),
+          ...apiCertificate<Spec>('api'),
           configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
         ],
       },
       DBCreated: databaseStep<Spec>(),
-      DBSynced: schemaStep<Spec>(image, (scope) => ({
-        user,
-        command: [bin('barbican-manage'), '--config-file', conf, 'db', 'upgrade'],
-        mounts: mounts(scope),
-      })),
+      DBSynced: schemaStep<Spec>({
+        image,
+        status: () => [bin('barbican-status'), '--config-file', conf],
+        program: (scope) => ({
+          user,
+          command: [bin('barbican-manage'), '--config-file', conf, 'db', 'upgrade'],
+          mounts: mounts(scope),
+        }),
+      }),
       Deployed: {
         about: 'The API runs and answers.',
         needs: ['database', 'cache', 'identity'],
@@ -78,7 +87,7 @@ export const barbican = defineKind(
     },
     cleanUp: cleanUpFor<Spec>(),
     rebase: [acceptedData, otherCatalog],
-    status: (scope) => ({ apiEndpoint: endpoint(scope) }),
+    status: (scope) => endpointsOf(scope, endpoint(scope)),
   },
 );
 
@@ -96,7 +105,7 @@ function files(scope: Scope<Spec>): Files {
   const database = databaseOf(scope);
   return {
     'barbican.conf': osloConfig('barbican.conf', scope.cr.spec.extraConfig, {
-      DEFAULT: { use_stderr: true, host_href: endpoint(scope) },
+      DEFAULT: { use_stderr: true, host_href: publicUrl(scope.cr.spec, endpoint(scope)) },
       database: databaseSection(database),
       keystone_authtoken: authtokenSection(scope, entry.name, entry.type),
       queue: { enable: false },

@@ -33,6 +33,12 @@ describe('A Galera cluster', () => {
     expect(leadsTo()).toBe('proxy');
   });
 
+  it('has proxies of Kolla where its image has a version of its own, which haproxy has not', async () => {
+    await write({ ...cluster, image: 'quay.io/openstack.kolla/mariadb-server:10.11' });
+    await settled();
+    expect(JSON.stringify(cloud.get(Builtin.Deployment, 'm-proxy')?.['spec'])).toContain('/haproxy:2026.1-');
+  });
+
   it('says that there are too few nodes, or shares them where it may', async () => {
     await write({ galeraEnabled: true, replicas: 5 });
     const why = (): string => conditionOf(cr(), 'Ready')?.message ?? '';
@@ -115,7 +121,8 @@ describe('A Galera cluster', () => {
     log.length = 0;
     await write({ ...cluster, replicas: 3 });
     await settled();
-    expect(log).toEqual(['DELETED m-4', 'DELETED m-3']);
+    // Who has no node is no member, and need not wait for the one that leaves.
+    expect(log.toSorted()).toEqual(['DELETED m-3', 'DELETED m-4']);
   });
 
   it('is Available while most of it answers', async () => {

@@ -5,13 +5,16 @@ import { childName, type Scope } from './engine/scope.ts';
 import { acceptedData, databaseFiles, databaseOf } from './parts/data/database.ts';
 import { databaseSecrets } from './parts/data/secret.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
+import type { Schema } from './parts/data/schema.ts';
 import { volume } from './parts/data/volume.ts';
-import { apiColumn, apiStatus, serviceUrl } from './parts/openstack/api.ts';
+import { apiColumn, apiStatus, endpointsOf, serviceUrl } from './parts/openstack/api.ts';
 import { catalogFiles, otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
+import { apiCertificate, portsOf } from './parts/openstack/api-tls.ts';
 import { extraConfig } from './parts/openstack/extra-config.ts';
 import { authtokenSection, missingIdentity, servicePassword } from './parts/openstack/identity.ts';
 import { cacheSection, commonSections, databaseSection, osloConfig } from './parts/openstack/oslo.ts';
-import { catalogStep, cleanUpFor, databaseStep, schemaStep } from './parts/openstack/steps.ts';
+import { catalogStep, cleanUpFor, databaseStep, onSchema, schemaStep } from './parts/openstack/steps.ts';
+import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { directPod, httpProbes, imageFor, type Mount } from './parts/pods/pod-spec.ts';
 import { bin, configMounts } from './parts/pods/program.ts';
 import { asksDatabase, readyPath, readyScript } from './parts/pods/ready.ts';
@@ -47,6 +50,16 @@ const image = (scope: Scope<Spec>): string => imageFor(scope, 'glance-api');
 
 const entry: CatalogEntry<Spec> = { type: 'image', name: 'glance', roles: ['service'], url: endpoint };
 
+const schema: Schema<Spec> = {
+  image,
+  status: () => [bin('glance-status'), '--config-file', conf],
+  program: (scope, phase) => ({
+    user,
+    command: [bin('glance-manage'), '--config-file', conf, ...(phase === undefined ? ['db_sync'] : ['db', phase])],
+    mounts: mounts(scope),
+  }),
+};
+
 /** Glance: the images that servers are made of. */
 export const glance = defineKind(
   {
@@ -77,29 +90,28 @@ export const glance = defineKind(
   {
     version: 1,
     scales: 'api',
+    api: { port, transfers: true },
     recordOn: 'db-password',
     uses: serviceUses,
     steps: {
       SecretsReady: {
         about: 'Passwords and the configuration exist.',
         apply: [
+          ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
           servicePassword<Spec>(),
+          ...apiCertificate<Spec>('api'),
           configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
         ],
       },
       DBCreated: databaseStep<Spec>(),
-      DBSynced: schemaStep<Spec>(image, (scope) => ({
-        user,
-        command: [bin('glance-manage'), '--config-file', conf, 'db_sync'],
-        mounts: mounts(scope),
-      })),
+      DBSynced: schemaStep<Spec>(schema),
       Deployed: {
         about: 'The API runs with its volume and answers.',
         needs: ['database', 'cache', 'identity'],
-        apply: [
+        apply: onSchema(schema, [
           volume<Spec>({ id: 'images', component: 'api', storage: (cr) => cr.storage, keeps: 'images' }),
-          service<Spec>({ id: 'api-service', suffix: 'api', to: 'api', ports: { api: port } }),
+          service<Spec>({ id: 'api-service', suffix: 'api', to: 'api', ports: ({ cr }) => portsOf(cr.spec, port) }),
           deployment<Spec>({
             id: 'api',
             replicas: (cr) => cr.replicas,
@@ -128,13 +140,13 @@ export const glance = defineKind(
               });
             },
           }),
-        ],
+        ]),
       },
       Bootstrapped: catalogStep<Spec>(entry),
     },
     cleanUp: cleanUpFor<Spec>(),
     rebase: [acceptedData, otherCatalog],
-    status: (scope) => ({ apiEndpoint: endpoint(scope) }),
+    status: (scope) => endpointsOf(scope, endpoint(scope)),
   },
 );
 
@@ -158,7 +170,7 @@ function underEventlet(scope: Scope<Spec>) {
     ...(asking ? { env: { OS_PASTE_DEPLOY__CONFIG_FILE: `${beside}/paste.ini`, PYTHONPATH: beside } } : {}),
     mounts: asking ? besideFiles.map((file) => besideMount(scope, file)) : [],
     ...probes,
-    ...(asking ? asksDatabase(port, probes) : {}),
+    ...(asking ? asksDatabase(probes) : {}),
   };
 }
 

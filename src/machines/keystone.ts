@@ -12,14 +12,17 @@ import {
   onDatabase,
   trustedIdentity,
 } from './parts/data/database.ts';
+import type { Schema } from './parts/data/schema.ts';
 import { databaseSecrets, generated, given, password, secretDigest } from './parts/data/secret.ts';
 import { configFiles } from './parts/data/config.ts';
-import { apiColumn, apiStatus, wsgiApi } from './parts/openstack/api.ts';
+import { apiColumn, apiStatus, endpointsOf, publicUrl, serviceUrl, wsgiApi } from './parts/openstack/api.ts';
 import { bootstrapScript } from './parts/openstack/bootstrap.ts';
+import { apiCertificate, trustVariable } from './parts/openstack/api-tls.ts';
 import { extraConfig, settingRule } from './parts/openstack/extra-config.ts';
-import { adminPasswordIn, identityPort, identityUrlOf, identityUser } from './parts/openstack/identity.ts';
+import { adminPasswordIn, identityPort, identityUser } from './parts/openstack/identity.ts';
 import { cacheSection, commonSections, databaseSection, osloConfig } from './parts/openstack/oslo.ts';
-import { databaseStep, schemaStep } from './parts/openstack/steps.ts';
+import { databaseStep, onSchema, schemaStep } from './parts/openstack/steps.ts';
+import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { job } from './parts/pods/job.ts';
 import { imageFor, type Mount } from './parts/pods/pod-spec.ts';
 import { bin, configMounts } from './parts/pods/program.ts';
@@ -28,15 +31,18 @@ import {
   database,
   databaseRules,
   deletionPolicy,
+  networkPolicy,
   image as imageField,
   objectName,
   placement,
+  publicEndpoint,
   ref,
   regionRule,
   release,
   replicas,
   serviceUses,
   text,
+  tls,
 } from './parts/spec.ts';
 
 /** `[token]`: seconds that a token is good for, and how much longer services may still fetch it. */
@@ -49,6 +55,8 @@ const spec = z.strictObject({
   ...placement,
   mariadbRef: ref('MariaDB', 'mariadb'),
   memcachedRef: ref('Memcached', 'memcached'),
+  publicEndpoint,
+  tls,
   database,
   region: text(
     64,
@@ -73,6 +81,7 @@ const spec = z.strictObject({
       'is how long token keys have to be kept: write whole seconds, at most 9999999',
     ),
   ),
+  networkPolicy,
   deletionPolicy,
 });
 
@@ -82,6 +91,16 @@ const user = identityUser;
 const port = identityPort;
 
 const image = (scope: Scope<Spec>): string => imageFor(scope, 'keystone');
+
+const schema: Schema<Spec> = {
+  image,
+  status: () => [bin('keystone-status'), '--config-file', conf],
+  program: (scope, phase) => ({
+    user,
+    command: [bin('keystone-manage'), '--config-file', conf, 'db_sync', ...(phase === undefined ? [] : [`--${phase}`])],
+    mounts: mounts(scope),
+  }),
+};
 
 /** Keystone: identity and the catalog. Every other service asks it who calls. */
 export const keystone = defineKind(
@@ -104,12 +123,14 @@ export const keystone = defineKind(
   {
     version: 1,
     scales: 'api',
+    api: { port },
     recordOn: 'db-password',
     uses: { database: serviceUses.database, cache: serviceUses.cache },
     steps: {
       SecretsReady: {
         about: 'Passwords, token keys and the configuration exist.',
         apply: [
+          ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
           given<Spec>({
             id: 'admin-secret',
@@ -136,28 +157,28 @@ export const keystone = defineKind(
             irreplaceable: databaseMade,
             seals: true,
           }),
+          ...apiCertificate<Spec>('api'),
           configFiles<Spec>({ id: 'config', files }),
         ],
       },
       DBCreated: databaseStep<Spec>(),
-      DBSynced: schemaStep<Spec>(image, (scope) => ({
-        user,
-        command: [bin('keystone-manage'), '--config-file', conf, 'db_sync'],
-        mounts: mounts(scope),
-      })),
+      DBSynced: schemaStep<Spec>(schema),
       Deployed: {
         about: 'The API runs and answers.',
         needs: ['database', 'cache'],
-        apply: wsgiApi<Spec>({
-          name: 'keystone',
-          image,
-          user,
-          port,
-          files,
-          mounts,
-          more: keyMounts,
-          answers: { up: '/v3', alive: '/healthcheck' },
-        }),
+        apply: onSchema(
+          schema,
+          wsgiApi<Spec>({
+            name: 'keystone',
+            image,
+            user,
+            port,
+            files,
+            mounts,
+            more: keyMounts,
+            answers: { up: '/v3', alive: '/healthcheck' },
+          }),
+        ),
       },
       Bootstrapped: {
         about: 'The user admin, the catalog entry of identity and the project service exist.',
@@ -178,6 +199,7 @@ export const keystone = defineKind(
                 password: secretDigest(scope, admin) ?? '',
                 region: scope.cr.spec.region,
                 url: endpoint(scope),
+                ...(scope.cr.spec.publicEndpoint === undefined ? {} : { public: scope.cr.spec.publicEndpoint }),
               };
             },
             program: (scope) => ({
@@ -189,7 +211,8 @@ export const keystone = defineKind(
                 OS_BOOTSTRAP_PASSWORD: adminPassword(scope),
                 OS_BOOTSTRAP_REGION_ID: scope.cr.spec.region,
                 OS_BOOTSTRAP_INTERNAL_URL: endpoint(scope),
-                OS_BOOTSTRAP_PUBLIC_URL: endpoint(scope),
+                OS_BOOTSTRAP_PUBLIC_URL: publicUrl(scope.cr.spec, endpoint(scope)),
+                ...trustVariable(scope),
               },
               mounts: [
                 ...mounts(scope),
@@ -205,7 +228,7 @@ export const keystone = defineKind(
     rebase: [acceptedData],
     status: (scope) => {
       const dataID = contentOf(scope);
-      return { apiEndpoint: endpoint(scope), ...(dataID === undefined ? {} : { dataID }) };
+      return { ...endpointsOf(scope, endpoint(scope)), ...(dataID === undefined ? {} : { dataID }) };
     },
   },
 );
@@ -213,7 +236,7 @@ export const keystone = defineKind(
 const conf = '/etc/keystone/keystone.conf';
 
 function endpoint(scope: Scope<Spec>): string {
-  return `${identityUrlOf(scope.name, scope.namespace)}/v3`;
+  return `${serviceUrl(scope, 'api', port)}/v3`;
 }
 
 function adminPassword(scope: Scope<Spec>): { readonly secret: string; readonly key: string } {

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import type { V1Container, V1PodSpec } from '@kubernetes/client-node';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { applicationsOf, filesOf, rendered, type Rendered } from '../../test/support/rendered.ts';
+import { venv } from './parts/pods/program.ts';
 
 /** What docs/kolla.md says of an image. */
 interface Facts {
@@ -120,7 +121,9 @@ describe('every Pod of every kind', () => {
         const [, short = ''] = /\/([a-z-]+):2026\.1-/.exec(image) ?? [];
         const { uid } = facts.get(short) ?? {};
         const of = used.get(short) ?? { programs: new Set(), ports: new Set() };
-        of.programs.add(command[0] ?? '');
+        // One may run another.
+        const others = command.slice(1).filter((word) => word.startsWith(`${venv}/bin/`));
+        for (const program of [command[0] ?? '', ...others]) of.programs.add(program);
         for (const { containerPort } of ports) of.ports.add(containerPort);
         used.set(short, of);
         expect({ name, image: short, uid: securityContext?.runAsUser }).toEqual({ name, image: short, uid });

@@ -6,11 +6,14 @@ import { fill } from './engine/text.ts';
 import { mariadb } from './mariadb.ts';
 
 const secret = live(Builtin.Secret, 'a-root-password', { digests: { password: digest('p') } });
+const certificate = live(Builtin.Secret, 'a-tls', {
+  digests: { 'tls.key': digest('k'), 'tls.crt': digest('c'), 'ca.crt': digest('a') },
+});
 
 function fileOf(name: string): string {
   const config = mariadb.children.find(({ id }) => id === 'config');
   const spec = mariadb.declaration.spec.parse({});
-  const due = config?.look(scopeWith<unknown>({ kind: 'MariaDB', spec, objects: [secret] })).due;
+  const due = config?.look(scopeWith<unknown>({ kind: 'MariaDB', spec, objects: [secret, certificate] })).due;
   if (due?.verb !== 'create') throw new Error('the configuration is not written');
   return fill(due.files?.[name] ?? [], () => 'pw');
 }

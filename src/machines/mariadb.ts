@@ -7,6 +7,7 @@ import { ini } from './engine/text.ts';
 import { neverOlder } from './parts/data/never-older.ts';
 import { roomAt } from './parts/data/room.ts';
 import { generated, password } from './parts/data/secret.ts';
+import { backedUp } from './parts/data/backup.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
 import { copiesOf, identityOfCopies, unlessOfCluster } from './parts/data/copies.ts';
 import {
@@ -19,7 +20,16 @@ import {
   memberMounts,
   servedBy,
 } from './parts/data/galera.ts';
+import {
+  certificateFiles,
+  hasCertificate,
+  serverCertificate,
+  speakingTLS,
+  tlsField,
+  tlsStatus,
+} from './parts/data/encryption.ts';
 import { claimToWaitFor, volumeOf } from './parts/data/volume.ts';
+import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { apart, directPod, imageFor } from './parts/pods/pod-spec.ts';
 import { service } from './parts/pods/service.ts';
 import { has } from './parts/pods/template.ts';
@@ -29,6 +39,7 @@ import {
   clusterRules,
   deletionPolicy,
   image,
+  networkPolicy,
   placement,
   release,
   releaseRules,
@@ -49,6 +60,7 @@ const spec = z.strictObject({
     .default(false)
     .describe('A Galera cluster: of 3 members any one may be lost. It stays one; one member is `replicas: 1`.'),
   spread,
+  networkPolicy,
   deletionPolicy,
 });
 
@@ -74,6 +86,7 @@ export const mariadb = defineKind(
     spec,
     status: z.object({
       dataID: z.string().max(64).optional().describe('Identity of the data: the UID of the volume claim.'),
+      tls: tlsField,
       acceptedData: z.string().max(128).optional().describe('The last replaced data that a person accepted, and how.'),
     }),
     rules: [...releaseRules, ...clusterRules('galeraEnabled', 'a Galera cluster'), ...storageRules],
@@ -82,10 +95,12 @@ export const mariadb = defineKind(
     version: 1,
     scales: 'server',
     recordOn: 'root-password',
+    reached: { users: [3306] },
     steps: {
       SecretsReady: {
         about: 'The root password and the configuration exist.',
         apply: [
+          ingressPolicy<Spec>(),
           generated<Spec>({
             id: 'root-password',
             keys: { password: password(32) },
@@ -100,6 +115,7 @@ export const mariadb = defineKind(
                 : `PersistentVolumeClaim/${name} holds a database that only it opens`;
             },
           }),
+          serverCertificate<Spec>(),
           configFiles<Spec>({ id: 'config', files }),
           ...galeraSecrets,
         ],
@@ -109,46 +125,48 @@ export const mariadb = defineKind(
         apply: [
           service<Spec>({ id: 'service', suffix: '', to: servedBy, ports: { mysql: 3306 }, headless: true }),
           neverOlder(
-            statefulSet<Spec>({
-              id: 'server',
-              suffix: '',
-              service: (scope) => (isCluster(scope.cr.spec) ? childName(scope, 'members') : scope.name),
-              replicas: (cr) => cr.replicas,
-              areMembers: isCluster,
-              unless: (scope) =>
-                isCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume.id, 'galeraEnabled: true'),
-              image: (scope) => imageFor(scope, 'mariadb-server'),
-              storage: (cr) => cr.storage,
-              config: (scope) => sourceOf(scope, files),
-              pod: (scope) => ({
-                ...(isCluster(scope.cr.spec) ? apart(scope, 'server', scope.cr.spec.spread) : {}),
-                ...directPod(scope, {
-                  name: 'mariadb',
-                  image: imageFor(scope, 'mariadb-server'),
-                  user,
-                  command: ['bash', '/etc/mariadb/start.sh'],
-                  ports: { mysql: 3306 },
-                  mounts: [
-                    { at: '/etc/mariadb', secret: childName(scope, 'config') },
-                    { at: '/var/lib/mysql', volume: 'data' },
-                    { at: '/run/mysqld', empty: true },
-                    { at: '/tmp', empty: true },
-                    ...(isCluster(scope.cr.spec) ? memberMounts(scope) : []),
-                  ],
-                  startup: { exec: { command: query }, periodSeconds: 1, failureThreshold: 300, timeoutSeconds: 5 },
-                  readiness: {
-                    exec: { command: has(scope, 'tells what is full') ? isWell : query },
-                    periodSeconds: 5,
-                    timeoutSeconds: 5,
-                  },
-                  liveness: { exec: { command: ping }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 },
-                  grace: 60,
-                  requests: { cpu: '200m', memory: '384Mi' },
-                  placement: scope.cr.spec,
-                  ...(isCluster(scope.cr.spec) ? member(scope) : {}),
+            speakingTLS(
+              statefulSet<Spec>({
+                id: 'server',
+                suffix: '',
+                service: (scope) => (isCluster(scope.cr.spec) ? childName(scope, 'members') : scope.name),
+                replicas: (cr) => cr.replicas,
+                areMembers: isCluster,
+                unless: (scope) =>
+                  isCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume.id, 'galeraEnabled: true'),
+                image: (scope) => imageFor(scope, 'mariadb-server'),
+                storage: (cr) => cr.storage,
+                config: (scope) => sourceOf(scope, files),
+                pod: (scope) => ({
+                  ...(isCluster(scope.cr.spec) ? apart(scope, 'server', scope.cr.spec.spread) : {}),
+                  ...directPod(scope, {
+                    name: 'mariadb',
+                    image: imageFor(scope, 'mariadb-server'),
+                    user,
+                    command: ['bash', '/etc/mariadb/start.sh'],
+                    ports: { mysql: 3306 },
+                    mounts: [
+                      { at: '/etc/mariadb', secret: childName(scope, 'config') },
+                      { at: '/var/lib/mysql', volume: 'data' },
+                      { at: '/run/mysqld', empty: true },
+                      { at: '/tmp', empty: true },
+                      ...(isCluster(scope.cr.spec) ? memberMounts(scope) : []),
+                    ],
+                    startup: { exec: { command: query }, periodSeconds: 1, failureThreshold: 300, timeoutSeconds: 5 },
+                    readiness: {
+                      exec: { command: has(scope, 'tells what is full') ? isWell : query },
+                      periodSeconds: 5,
+                      timeoutSeconds: 5,
+                    },
+                    liveness: { exec: { command: ping }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 },
+                    grace: 60,
+                    requests: { cpu: '200m', memory: '384Mi' },
+                    placement: scope.cr.spec,
+                    ...(isCluster(scope.cr.spec) ? member(scope) : {}),
+                  }),
                 }),
               }),
-            }),
+            ),
             { image: (scope) => imageFor(scope, 'mariadb-server'), claim: claimOf },
           ),
           data,
@@ -156,8 +174,10 @@ export const mariadb = defineKind(
         ],
       },
     },
+    conditions: (scope) => [backedUp(scope)],
     status: (scope) => ({
       ...dataID(scope),
+      ...tlsStatus(scope),
       ...(scope.record.handled['acceptData'] === undefined ? {} : { acceptedData: scope.record.handled['acceptData'] }),
     }),
   },
@@ -203,6 +223,7 @@ function files(scope: Scope<Spec>): Files {
       "';\n",
     ] as const;
   const galera = isCluster(scope.cr.spec) ? galeraOptions(root) : undefined;
+  const isUpgrading = has(scope, 'upgrades its tables');
   return {
     'my.cnf': ini({
       ...galera,
@@ -220,6 +241,7 @@ function files(scope: Scope<Spec>): Files {
         log_bin_trust_function_creators: 1,
         // From 11.6 on the server otherwise fails concurrent updates that OpenStack does not repeat.
         'loose-innodb_snapshot_isolation': 'OFF',
+        ...(hasCertificate(scope) ? { ssl_cert: '/etc/mariadb/tls.crt', ssl_key: '/etc/mariadb/tls.key' } : {}),
         ...galera?.['mariadbd'],
       },
     }),
@@ -235,9 +257,20 @@ function files(scope: Scope<Spec>): Files {
       "DELETE FROM mysql.global_priv WHERE User = '' OR (User = 'root' AND Host NOT IN ('localhost', '%'));\n",
       'FLUSH PRIVILEGES;\n',
     ],
-    ...(galera === undefined ? { 'start.sh': [startScript] } : memberFiles),
+    ...certificateFiles(scope),
+    ...(isUpgrading ? { 'upgrade.sh': [upgradeScript] } : {}),
+    ...(galera === undefined
+      ? { 'start.sh': [startScript + (isUpgrading ? upgradeBeside : '') + begin] }
+      : memberFiles),
   };
 }
+
+/** Brings the server's own tables to its version, where they were written by another one. The databases of others need nothing. */
+const upgradeScript = `until mariadb --defaults-file=/etc/mariadb/local.cnf --execute 'SELECT 1' >/dev/null 2>&1; do sleep 2; done
+if mariadb-upgrade --defaults-file=/etc/mariadb/local.cnf --check-if-upgrade-is-needed; then
+  exec mariadb-upgrade --defaults-file=/etc/mariadb/local.cnf
+fi
+`;
 
 /** A rename makes the data directory appear whole or not at all, so an installation that was interrupted costs no data. */
 const startScript = `set -eu
@@ -247,5 +280,11 @@ if [ ! -d /var/lib/mysql/data ]; then
     --auth-root-authentication-method=normal
   mv /var/lib/mysql/data.new /var/lib/mysql/data
 fi
-exec mariadbd --defaults-file=/etc/mariadb/my.cnf --init-file=/etc/mariadb/init.sql
+`;
+
+const begin = 'exec mariadbd --defaults-file=/etc/mariadb/my.cnf --init-file=/etc/mariadb/init.sql\n';
+
+/** The server, which takes the place of the shell, waits for no child: so the kernel takes away what has ended. */
+const upgradeBeside = `trap '' CHLD
+env --default-signal=CHLD bash /etc/mariadb/upgrade.sh &
 `;

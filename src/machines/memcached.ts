@@ -1,15 +1,17 @@
 import { z } from 'zod';
 import { defineKind } from './engine/kind.ts';
+import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { directPod, imageFor, little } from './parts/pods/pod-spec.ts';
 import { service } from './parts/pods/service.ts';
 import { deployment } from './parts/pods/workload.ts';
-import { deletionPolicy, image, placement, release, releaseRules } from './parts/spec.ts';
+import { deletionPolicy, image, networkPolicy, placement, release, releaseRules } from './parts/spec.ts';
 
 const spec = z.strictObject({
   replicas: z.int().min(0).max(32).default(1).describe('0 or 1: several servers would each hold other keys.'),
   image,
   release,
   ...placement,
+  networkPolicy,
   deletionPolicy,
 });
 
@@ -33,10 +35,12 @@ export const memcached = defineKind(
   {
     version: 1,
     scales: 'server',
+    reached: { users: [11211] },
     steps: {
       Deployed: {
         about: 'The server runs and accepts connections.',
         apply: [
+          ingressPolicy<Spec>(),
           service<Spec>({ id: 'service', suffix: '', to: 'server', ports: { memcached: 11211 } }),
           deployment<Spec>({
             id: 'server',

@@ -6,10 +6,12 @@ import type { Unknown } from './parts/applied.ts';
 import { databaseFiles, databaseOf } from './parts/data/database.ts';
 import { databaseSecrets, generated, password } from './parts/data/secret.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
+import type { Schema } from './parts/data/schema.ts';
 import { metadataAgent, metadataAgentFiles } from './parts/nodes/neutron-node.ts';
 import { nodesStep } from './parts/nodes/node-part.ts';
-import { apiColumn, apiStatus, networkPort as port, networkUrl } from './parts/openstack/api.ts';
+import { apiColumn, apiStatus, endpointsOf, networkPort as port, serviceUrl } from './parts/openstack/api.ts';
 import { catalogFiles, otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
+import { apiCertificate, portsOf } from './parts/openstack/api-tls.ts';
 import { extraConfig } from './parts/openstack/extra-config.ts';
 import { authtokenSection, loginSection, missingIdentity, servicePassword } from './parts/openstack/identity.ts';
 import {
@@ -21,8 +23,10 @@ import {
 } from './parts/openstack/messaging.ts';
 import { metadataSecretOf } from './parts/openstack/metadata.ts';
 import { cacheSection, commonSections, databaseSection, osloConfig } from './parts/openstack/oslo.ts';
+import { networkOf, ovnFiles, ovnPaths, ovnSection } from './parts/openstack/ovn-client.ts';
 import { acceptedNetworks, networksJob } from './parts/openstack/ovn-sync.ts';
-import { catalogStep, cleanUpFor, databaseStep, schemaStep } from './parts/openstack/steps.ts';
+import { catalogStep, cleanUpFor, databaseStep, onSchema, schemaStep } from './parts/openstack/steps.ts';
+import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { budget } from './parts/pods/budget.ts';
 import { directPod, siblingImage, siblingRules, type Mount } from './parts/pods/pod-spec.ts';
 import { bin, configMounts, connectedProbes } from './parts/pods/program.ts';
@@ -73,7 +77,17 @@ const entry: CatalogEntry<Spec> = {
   type: 'network',
   name: 'neutron',
   roles: ['admin', 'service'],
-  url: networkUrl,
+  url: endpoint,
+};
+
+const schema: Schema<Spec> = {
+  image,
+  status: () => [bin('neutron-status'), ...configArguments],
+  program: (scope, phase) => ({
+    user,
+    command: [bin('neutron-db-manage'), ...configArguments, 'upgrade', phase === undefined ? 'heads' : `--${phase}`],
+    mounts: mounts(scope),
+  }),
 };
 
 /** Neutron: networks, subnets, ports and routers, carried by OVN. */
@@ -101,6 +115,7 @@ export const neutron = defineKind(
   {
     version: 1,
     scales: 'server',
+    api: { port },
     recordOn: 'db-password',
     uses: {
       ...serviceUses,
@@ -111,6 +126,7 @@ export const neutron = defineKind(
       SecretsReady: {
         about: 'Passwords, the secret of the metadata agent and the configuration exist.',
         apply: [
+          ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
           messagingSecret<Spec>(),
           servicePassword<Spec>(),
@@ -119,6 +135,7 @@ export const neutron = defineKind(
             keys: { [metadataSecretOf.key]: password(32) },
             rotate: { as: 'metadata-secret' },
           }),
+          ...apiCertificate<Spec>('server'),
           configFiles<Spec>({
             id: 'config',
             files,
@@ -127,11 +144,7 @@ export const neutron = defineKind(
         ],
       },
       DBCreated: databaseStep<Spec>(),
-      DBSynced: schemaStep<Spec>(image, (scope) => ({
-        user,
-        command: [bin('neutron-db-manage'), ...configArguments, 'upgrade', 'heads'],
-        mounts: mounts(scope),
-      })),
+      DBSynced: schemaStep<Spec>(schema),
       OVNSynced: {
         about: 'OVN has the networks of this database.',
         needs: ['database', 'network'],
@@ -148,8 +161,13 @@ export const neutron = defineKind(
       Deployed: {
         about: 'The API answers, and its workers run.',
         needs: ['database', 'cache', 'identity', 'messaging', 'network'],
-        apply: [
-          service<Spec>({ id: 'server-service', suffix: 'server', to: 'server', ports: { api: port } }),
+        apply: onSchema(schema, [
+          service<Spec>({
+            id: 'server-service',
+            suffix: 'server',
+            to: 'server',
+            ports: ({ cr }) => portsOf(cr.spec, port),
+          }),
           budget<Spec>({ of: 'server', replicas: (cr) => cr.replicas }),
           deployment<Spec>({
             id: 'server',
@@ -173,16 +191,20 @@ export const neutron = defineKind(
           // Either would do its work twice if there were two of it.
           worker('periodic-workers', 'neutron-periodic-workers', 3306),
           worker('ovn-maintenance-worker', 'neutron-ovn-maintenance-worker', 6641, 6642),
-        ],
+        ]),
       },
       Bootstrapped: catalogStep<Spec>(entry),
       NodesReady: nodesStep([metadataAgent<Spec>({ files, unless: missingNetwork })], 'network'),
     },
     cleanUp: cleanUpFor<Spec>(),
     rebase: [acceptedNetworks, otherCatalog],
-    status: (scope) => ({ apiEndpoint: networkUrl(scope) }),
+    status: (scope) => endpointsOf(scope, endpoint(scope)),
   },
 );
+
+function endpoint(scope: Scope<Spec>): string {
+  return serviceUrl(scope, 'server', port);
+}
 
 const conf = '/etc/neutron/neutron.conf';
 const ml2 = '/etc/neutron/plugins/ml2/ml2_conf.ini';
@@ -190,7 +212,7 @@ const configArguments = ['--config-file', conf, '--config-file', ml2];
 const configNames = ['neutron.conf', 'ml2_conf.ini'];
 
 function mounts(scope: Scope<Spec>): Mount[] {
-  return configMounts(scope, { [conf]: 'neutron.conf', [ml2]: 'ml2_conf.ini' });
+  return configMounts(scope, { [conf]: 'neutron.conf', [ml2]: 'ml2_conf.ini', ...ovnPaths(networkOf(scope)) });
 }
 
 function worker(id: string, program: string, ...ports: readonly number[]) {
@@ -214,15 +236,6 @@ function worker(id: string, program: string, ...ports: readonly number[]) {
   });
 }
 
-interface NetworkStatus {
-  readonly northboundDBAddresses?: string;
-  readonly southboundDBAddresses?: string;
-}
-
-function networkOf(scope: Scope<Spec>): NetworkStatus {
-  return (scope.peer('network').object?.['status'] ?? {}) as NetworkStatus;
-}
-
 function missingNetwork(scope: Scope<Spec>): Unknown | undefined {
   const { northboundDBAddresses, southboundDBAddresses } = networkOf(scope);
   if (northboundDBAddresses !== undefined && southboundDBAddresses !== undefined) return undefined;
@@ -234,7 +247,6 @@ function missingNetwork(scope: Scope<Spec>): Unknown | undefined {
 function files(scope: Scope<Spec>): Files {
   const database = databaseOf(scope);
   const { extraConfig: extra, tunnelType } = scope.cr.spec;
-  const network = networkOf(scope);
   return {
     'neutron.conf': osloConfig('neutron.conf', extra, {
       DEFAULT: {
@@ -255,7 +267,7 @@ function files(scope: Scope<Spec>): Files {
       placement: { ...loginSection(scope, entry.name), endpoint_type: 'internal' },
       cache: cacheSection(scope),
       keystone_authtoken: authtokenSection(scope, entry.name, entry.type),
-      ...messagingSections,
+      ...messagingSections(scope),
       ...commonSections,
     }),
     'ml2_conf.ini': osloConfig('ml2_conf.ini', extra, {
@@ -270,12 +282,12 @@ function files(scope: Scope<Spec>): Files {
       // OVN's own header is larger than the default.
       ml2_type_geneve: { vni_ranges: '1:65536', max_header_size: 38 },
       ovn: {
-        ovn_nb_connection: network.northboundDBAddresses ?? '',
-        ovn_sb_connection: network.southboundDBAddresses ?? '',
+        ...ovnSection(networkOf(scope), 'nb', 'sb'),
         ovn_metadata_enabled: true,
       },
     }),
-    ...metadataAgentFiles(scope, network.southboundDBAddresses ?? ''),
+    ...ovnFiles(networkOf(scope)),
+    ...metadataAgentFiles(scope),
     ...uwsgiFiles(scope, { module: 'neutron.wsgi.api:application', port, conf, startTime: true }),
     ...catalogFiles(scope, entry),
     ...databaseFiles(database),

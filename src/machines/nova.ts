@@ -2,16 +2,20 @@ import { z } from 'zod';
 import { answerForms } from './engine/answers.ts';
 import type { Child, Files } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
+import { tlsPort } from './engine/reached.ts';
 import { childName, type Scope } from './engine/scope.ts';
 import { acceptedData, onDatabase, trustedIdentity } from './parts/data/database.ts';
+import { dataKey } from './parts/data/schema.ts';
+import { upgradeCheckScript } from './parts/openstack/cell-scripts.ts';
 import { databaseSecrets } from './parts/data/secret.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
 import { volumesOf } from './parts/data/volume.ts';
 import { countOf, counted } from './parts/nodes/counted.ts';
 import { hostJobs } from './parts/nodes/nova-hosts.ts';
 import { computeHosts, computeNode, computeNodes, hasEveryNode } from './parts/nodes/nova-node.ts';
-import { apiColumn, apiStatus, serviceUrl } from './parts/openstack/api.ts';
+import { apiColumn, apiStatus, endpointsOf, serviceUrl } from './parts/openstack/api.ts';
 import { otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
+import { apiCertificate, portsOf } from './parts/openstack/api-tls.ts';
 import { extraConfig } from './parts/openstack/extra-config.ts';
 import { missingIdentity, servicePassword } from './parts/openstack/identity.ts';
 import { messagingFields, messagingPorts, messagingSecret, messagingUse } from './parts/openstack/messaging.ts';
@@ -19,6 +23,7 @@ import { conf, novaDatabases, novaFiles, ports, serverOf } from './parts/opensta
 import { withChassis } from './parts/openstack/pretended-chassis.ts';
 import { catalogStep, cleanUpFor, databaseStep, schemaStep } from './parts/openstack/steps.ts';
 import { optional } from './parts/optional.ts';
+import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { budget } from './parts/pods/budget.ts';
 import { job } from './parts/pods/job.ts';
 import { directPod, httpProbes, siblingImage, siblingRules, type Mount, type Program } from './parts/pods/pod-spec.ts';
@@ -64,6 +69,15 @@ const spec = z.strictObject({
 type Spec = z.output<typeof spec>;
 
 const user = 42436;
+
+/** What runs of it besides computes, and by which image. */
+const controls = {
+  conductor: 'nova-conductor',
+  scheduler: 'nova-scheduler',
+  api: 'nova-api',
+  metadata: 'nova-api',
+  novncproxy: 'nova-novncproxy',
+} as const;
 
 const imageOf = (scope: Scope<Spec>, name: string): string => siblingImage(scope, 'nova-api', name);
 const image = (scope: Scope<Spec>): string => imageOf(scope, 'nova-api');
@@ -155,6 +169,7 @@ export const nova = defineKind(
   {
     version: 1,
     scales: 'api',
+    api: { port: ports.api },
     recordOn: 'db-password',
     uses: {
       ...serviceUses,
@@ -163,18 +178,27 @@ export const nova = defineKind(
       images: { kind: 'Glance', ref: (cr: Spec) => cr.glanceRef },
       network: { kind: 'Neutron', ref: (cr: Spec) => cr.neutronRef },
     },
+    reached: { anybody: [ports.api, tlsPort(ports.api), ports.vnc], nodes: [ports.metadata, tlsPort(ports.metadata)] },
     steps: {
       SecretsReady: {
         about: 'Passwords and the configuration exist.',
         apply: [
+          ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
           messagingSecret<Spec>(),
           servicePassword<Spec>(),
+          ...apiCertificate<Spec>('api', 'metadata'),
           configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
         ],
       },
       DBCreated: databaseStep<Spec>(novaDatabases),
-      DBSynced: schemaStep<Spec>(image, (scope) => managing(scope, 'db-sync', 'schema.sh')),
+      DBSynced: schemaStep<Spec>({
+        image,
+        plain: novaDatabases,
+        status: () => [bin('python3'), '-c', upgradeCheckScript, bin('nova-status'), '--config-file', conf],
+        program: (scope) => managing(scope, 'db-sync', 'schema.sh'),
+        counts: (scope) => Object.fromEntries(Object.entries(controls).map(([id, name]) => [id, imageOf(scope, name)])),
+      }),
       CellReady: {
         about: 'The cell is known to Nova’s API.',
         needs: ['database'],
@@ -184,17 +208,25 @@ export const nova = defineKind(
         about: 'The APIs answer, and scheduler and conductor are connected.',
         needs: ['database', 'cache', 'identity', 'messaging'],
         apply: [
-          service<Spec>({ id: 'api-service', suffix: 'api', to: 'api', ports: { api: ports.api } }),
-          service<Spec>({ id: 'metadata-service', suffix: 'metadata', to: 'metadata', ports: { api: ports.metadata } }),
+          service<Spec>({
+            id: 'api-service',
+            suffix: 'api',
+            to: 'api',
+            ports: ({ cr }) => portsOf(cr.spec, ports.api),
+          }),
+          service<Spec>({
+            id: 'metadata-service',
+            suffix: 'metadata',
+            to: 'metadata',
+            ports: ({ cr }) => portsOf(cr.spec, ports.metadata),
+          }),
           service<Spec>({ id: 'vnc-service', suffix: 'novncproxy', to: 'novncproxy', ports: { vnc: ports.vnc } }),
-          ...['conductor', 'scheduler', 'api', 'metadata', 'novncproxy'].map((of) =>
-            budget<Spec>({ of, replicas: (cr) => cr.replicas }),
-          ),
+          ...Object.keys(controls).map((of) => budget<Spec>({ of, replicas: (cr) => cr.replicas })),
           daemon('conductor'),
           daemon('scheduler'),
           api('api', ports.api),
           api('metadata', ports.metadata),
-          control('novncproxy', 'nova-novncproxy', (scope) => ({
+          control('novncproxy', (scope) => ({
             command: [bin('nova-novncproxy'), '--config-file', conf],
             ports: { vnc: ports.vnc },
             ...httpProbes(ports.vnc, '/vnc_lite.html'),
@@ -210,10 +242,7 @@ export const nova = defineKind(
           job<Spec>({
             id: 'online-migrations',
             alone: onDatabase,
-            key: (scope) => {
-              const database = trustedIdentity(scope);
-              return typeof database === 'string' ? { image: image(scope), database } : database;
-            },
+            key: (scope) => dataKey(scope, 'online-migrations', image(scope)),
             program: (scope) => ({
               ...managing(scope, 'online-migrations', 'schema.sh'),
               command: [bin('nova-manage'), '--config-file', conf, 'db', 'online_data_migrations'],
@@ -244,7 +273,7 @@ export const nova = defineKind(
     conditions: (scope) => [computesAvailable(scope)],
     status: (scope) => ({
       computes: computeCount(scope),
-      apiEndpoint: endpoint(scope),
+      ...endpointsOf(scope, endpoint(scope)),
       ...(scope.record.answers['cell-setup'] === undefined ? {} : { cellUUID: scope.record.answers['cell-setup'] }),
     }),
   },
@@ -313,21 +342,20 @@ function managing(scope: Scope<Spec>, name: string, script: string, env: Record<
 }
 
 function control(
-  id: string,
-  imageName: string,
+  id: keyof typeof controls,
   program: (scope: Scope<Spec>) => Omit<Program, 'name' | 'image' | 'user'>,
   ...reads: readonly string[]
 ): Child<Spec> {
   return deployment<Spec>({
     id,
     replicas: (cr) => cr.replicas,
-    image: (scope) => imageOf(scope, imageName),
+    image: (scope) => imageOf(scope, controls[id]),
     ...(id === 'novncproxy' ? { isAside: true } : {}),
     config: (scope) => sourceOf(scope, files, 'nova.conf', ...reads),
     pod: (scope) =>
       directPod(scope, {
         name: id,
-        image: imageOf(scope, imageName),
+        image: imageOf(scope, controls[id]),
         user,
         placement: scope.cr.spec,
         ...program(scope),
@@ -336,7 +364,7 @@ function control(
 }
 
 function daemon(id: 'conductor' | 'scheduler'): Child<Spec> {
-  return control(id, `nova-${id}`, (scope) => ({
+  return control(id, (scope) => ({
     command: [bin(`nova-${id}`), '--config-file', conf],
     // By the name of its Pod, each rollout would leave one more in Nova's list of services that is down for ever.
     ...(has(scope, 'named for the workload') ? { env: { OS_DEFAULT__HOST: childName(scope, id) } } : {}),
@@ -351,7 +379,7 @@ function api(id: 'api' | 'metadata', port: number): Child<Spec> {
     const server = uwsgiProgram(scope, { directory: '/etc/nova', port, answers: { up: '/' }, ini: serverOf(id) });
     return { ...server, mounts: [...mounts(scope), ...server.mounts] };
   };
-  return control(id, 'nova-api', program, serverOf(id));
+  return control(id, program, serverOf(id));
 }
 
 function files(scope: Scope<Spec>): Files {

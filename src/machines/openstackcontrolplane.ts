@@ -1,5 +1,7 @@
 import { z } from 'zod';
-import { defineKind, type Kind, type Step } from './engine/kind.ts';
+import type { KubeObject } from '../kube/object.ts';
+import type { Child } from './engine/child.ts';
+import { defineKind, type Kind, type Step, type Told } from './engine/kind.ts';
 import { childName, type Scope } from './engine/scope.ts';
 import { storedStatus } from './engine/status/stored.ts';
 import { glance } from './glance.ts';
@@ -9,10 +11,14 @@ import { memcached } from './memcached.ts';
 import { neutron } from './neutron.ts';
 import { nova } from './nova.ts';
 import { ovnNetwork } from './ovnnetwork.ts';
+import { authority, cloudTLS, securedBy } from './parts/openstack/cloud-tls.ts';
 import type { MessagingSpec } from './parts/openstack/messaging.ts';
-import { newRelease, standardRelease, type Imaged } from './parts/data/releases.ts';
+import { publicChildren, publicEndpointOf, type PublicApi } from './parts/openstack/public-endpoints.ts';
+import { publicEndpoints } from './parts/openstack/public-spec.ts';
+import { between, inTurn, type Held } from './parts/data/in-turn.ts';
+import { newRelease, releaseSaid, standardRelease, type Imaged } from './parts/data/releases.ts';
 import { blockOf, resource, ruled, standing, standingOf, type ResourcePart } from './parts/resource.ts';
-import { deletionPolicy, objectName, ref, regionRule, release } from './parts/spec.ts';
+import { deletionPolicy, networkPolicy, ref, regionRule, release } from './parts/spec.ts';
 import { placement } from './placement.ts';
 import { rabbitmq } from './rabbitmq.ts';
 
@@ -26,6 +32,9 @@ const refs = [
   'glanceRef',
   'neutronRef',
   'ovnRef',
+  'publicEndpoint',
+  'networkPolicy',
+  'tls',
 ];
 const decided: Readonly<Record<string, readonly string[]>> = {
   Keystone: [...refs, 'region'],
@@ -33,6 +42,10 @@ const decided: Readonly<Record<string, readonly string[]>> = {
   Neutron: [...refs, 'mechanism', 'novaMetadataHost'],
   Nova: [...refs, 'ephemeralStorage'],
 };
+
+/** Those with an API, by their block. */
+const services = { keystone, glance, placement, neutron, nova };
+const apis: readonly PublicApi[] = Object.entries(services).map(([id, kind]) => ({ id, kind }));
 
 /** Fields that stored blocks have, and of which `availability` decides: no rule speaks of them here. */
 const ofClusters = ['galeraEnabled', 'clusterEnabled', 'enableRaftClustering'];
@@ -63,13 +76,14 @@ const spec = z.strictObject({
     .default('pvc')
     .describe('Where images and disks lie. This version knows pvc: volumes of the cluster.'),
   networkBackend: z.enum(['ovn', 'ovs']).default('ovn').describe('What carries the networks. This version knows ovn.'),
-  tls: z
-    .strictObject({
-      enabled: z.boolean().default(false).describe('Whether APIs speak TLS. Not in this version.'),
-      issuerRef: objectName('a cert-manager issuer').optional().describe('Who signs. Not in this version.'),
-    })
-    .prefault({})
-    .describe('TLS of the APIs. Not in this version.'),
+  endpoints: z
+    .strictObject({ public: publicEndpoints(Object.keys(services)).optional() })
+    .optional()
+    .describe('Where the APIs are reached.'),
+  tls: cloudTLS,
+  networkPolicy: networkPolicy.describe(
+    'Lets nobody into the Pods of a service who has no business there. Default: anybody of the cluster.',
+  ),
   mariadb: block(mariadb),
   rabbitmq: block(rabbitmq),
   memcached: block(memcached),
@@ -93,22 +107,48 @@ type Field =
 
 const infrastructure: readonly Kind[] = [mariadb, rabbitmq, memcached, ovnNetwork];
 
-/** What holds data below the services stays at the release it was made of: no release of theirs moves it. */
-function releaseIn(scope: Scope<Spec>, kind: Kind, id: string): Imaged {
+function made(scope: Scope<Spec>, { type }: Kind, id: string): KubeObject | undefined {
+  return scope.lookup.get(type, { namespace: scope.namespace, name: childName(scope, id) });
+}
+
+/** Of what all services are to be in the end. */
+function releaseOfAll(scope: Scope<Spec>): string {
   const { spec } = scope.cr;
-  const made = (one: Kind, suffix: string): Imaged | undefined => {
-    const live = scope.lookup.get(one.type, { namespace: scope.namespace, name: childName(scope, suffix) });
-    return live === undefined ? undefined : ((live['spec'] ?? {}) as Imaged);
-  };
-  const own = infrastructure.includes(kind) ? made(kind, id) : undefined;
-  if (own !== undefined) return own.release === undefined ? {} : { release: own.release };
-  const release =
+  return (
     spec.release ??
     (spec.keystone as Imaged).release ??
-    made(keystone, 'keystone')?.release ??
-    made(mariadb, 'mariadb')?.release ??
-    newRelease(scope);
-  return { release };
+    releaseSaid(made(scope, keystone, 'keystone')) ??
+    releaseSaid(made(scope, mariadb, 'mariadb')) ??
+    newRelease(scope)
+  );
+}
+
+/** Why a service is not of the release of all yet. */
+function heldIn(scope: Scope<Spec>, kind: Kind, id: string): Held | undefined {
+  const own = made(scope, kind, id);
+  const order = Object.entries(services);
+  const at = order.findIndex(([name]) => name === id);
+  if (own === undefined || at < 0 || isOfItsOwn(scope, id)) return undefined;
+  const there = (some: typeof order): KubeObject[] =>
+    some.flatMap(([name, one]) => (isOfItsOwn(scope, name) ? [] : (made(scope, one, name) ?? [])));
+  return inTurn(releaseOfAll(scope), own, () => ({
+    before: there(order.slice(0, at)),
+    after: there(order.slice(at + 1)),
+  }));
+}
+
+/** Its block names a release or an image. */
+function isOfItsOwn({ cr }: Scope<Spec>, id: string): boolean {
+  const { release, image } = cr.spec[id as Field] as Imaged;
+  return release !== undefined || image !== undefined;
+}
+
+/** What holds data below the services stays at the release it was made of: no release of theirs moves it. */
+function releaseIn(scope: Scope<Spec>, kind: Kind, id: string): Imaged {
+  const own = infrastructure.includes(kind) ? made(scope, kind, id) : undefined;
+  if (own === undefined) return { release: heldIn(scope, kind, id)?.at ?? releaseOfAll(scope) };
+  const release = releaseSaid(own);
+  return release === undefined ? {} : { release };
 }
 
 /** Holds where this field of a block is absent or meets the condition. */
@@ -149,12 +189,26 @@ function part(
   return {
     id,
     kind,
+    held: (scope) => heldIn(scope, kind, id)?.message,
     spec: (scope) => {
       const own = scope.cr.spec[field];
       if (own === undefined) return undefined;
-      const { availability, deletionPolicy } = scope.cr.spec;
+      const { availability, deletionPolicy, networkPolicy } = scope.cr.spec;
       const more = availability === 'HA' ? highlyAvailable[field]?.(own) : {};
-      return { deletionPolicy, ...releaseIn(scope, kind, id), ...own, ...more, ...adds(scope) };
+      const publicEndpoint = kind.plan.api === undefined ? undefined : publicEndpointOf(scope, { id, kind });
+      const reached = publicEndpoint === undefined ? {} : { publicEndpoint };
+      const walled = networkPolicy === undefined ? {} : { networkPolicy };
+      const secured = kind.plan.api === undefined ? {} : securedBy(scope, id, (api) => made(scope, services[api], api));
+      return {
+        deletionPolicy,
+        ...walled,
+        ...secured,
+        ...releaseIn(scope, kind, id),
+        ...own,
+        ...more,
+        ...reached,
+        ...adds(scope),
+      };
     },
   };
 }
@@ -201,13 +255,20 @@ const phases = {
 } satisfies Record<string, readonly ResourcePart<Spec>[]>;
 
 /** What is made in a phase stays as its block says in every later one, and while an earlier one is not done. */
-function phase(about: string, parts: readonly ResourcePart<Spec>[]): Step<Spec, never> {
-  return { about, when: 'kept', apply: parts.map((one) => resource<Spec>(one)) };
+function phase(
+  about: string,
+  parts: readonly ResourcePart<Spec>[],
+  ...more: readonly Child<Spec>[]
+): Step<Spec, never> {
+  return { about, when: 'kept', apply: [...more, ...parts.map((one) => resource<Spec>(one))] };
 }
 
-function novaIn(scope: Scope<Spec>) {
-  const live = scope.lookup.get(nova.type, { namespace: scope.namespace, name: childName(scope, 'nova') });
-  return live === undefined ? undefined : storedStatus(live);
+/** The condition of this type that a resource has. */
+function saidBy(live: KubeObject | undefined, wanted: string): Told[] {
+  const { conditions = [] } = (live === undefined ? undefined : storedStatus(live)) ?? {};
+  return conditions.flatMap(({ type, status, reason, message }) =>
+    type === wanted ? [{ type, status, reason, message }] : [],
+  );
 }
 
 /** A whole cloud: every service as a resource of its own, brought up in order. */
@@ -225,12 +286,24 @@ export const openStackControlPlane = defineKind(
         .enum(['Infrastructure', 'Identity', 'CoreServices', 'Ready'])
         .optional()
         .describe('What is being brought up; Ready once everything has been.'),
+      publicEndpoint: z.string().max(300).optional().describe('Where users outside of the cluster log in.'),
+      release: z
+        .string()
+        .max(40)
+        .optional()
+        .describe('Of which releases its services are: two while it goes from one to the other.'),
+      wayBack: z
+        .string()
+        .max(200)
+        .optional()
+        .describe('While it goes to another release: whether it could go back, and how.'),
       progress: z.string().max(8).optional().describe('How many services are Ready, of how many.'),
       computes: z.string().max(16).optional().describe('How many computes are ready to run servers, of how many.'),
       services: z.array(standing).max(16).optional().describe('How each service stands.'),
     }),
-    mirrors: ['progress', 'computes', 'services'],
+    mirrors: ['publicEndpoint', 'release', 'wayBack', 'progress', 'computes', 'services'],
     columns: [
+      { name: 'Release', jsonPath: '.status.release' },
       { name: 'Phase', jsonPath: '.status.phase' },
       { name: 'Progress', jsonPath: '.status.progress' },
       { name: 'Computes', jsonPath: '.status.computes' },
@@ -260,8 +333,14 @@ export const openStackControlPlane = defineKind(
         message: 'networkBackend ovs is not done in this version: leave it out, or write ovn',
       },
       {
-        rule: '!self.tls.enabled && !has(self.tls.issuerRef)',
-        message: 'tls is not done in this version: leave it out, and put a proxy that speaks TLS before the APIs',
+        rule: '!has(self.tls.issuerRef)',
+        message:
+          'tls.issuerRef is not done in this version: leave it out, or write caSecretName, the Secret of an authority',
+      },
+      {
+        rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'",
+        message:
+          'what runs on nodes is let in by their addresses: write networkPolicy.nodeCIDRs, such as ["10.0.0.0/24"]',
       },
       {
         rule: "self.networkBackend != 'ovn' || has(self.ovnNetwork) || has(self.neutron.ovnRef)",
@@ -277,26 +356,36 @@ export const openStackControlPlane = defineKind(
   {
     version: 1,
     steps: {
-      InfrastructureReady: phase('MariaDB, RabbitMQ, Memcached and OVN have been Ready.', phases.Infrastructure),
+      InfrastructureReady: phase(
+        'MariaDB, RabbitMQ, Memcached and OVN have been Ready.',
+        phases.Infrastructure,
+        authority,
+      ),
       IdentityReady: phase('Keystone has been Ready.', phases.Identity),
       CoreServicesReady: phase('Glance, Placement, Neutron and Nova have been Ready.', phases.CoreServices),
+      PublicEndpointsOpen: {
+        about: 'Users outside of the cluster are let in to the APIs, where that is asked for.',
+        when: 'at once',
+        apply: publicChildren<Spec>(apis),
+      },
     },
-    conditions: (scope) => {
-      const found = novaIn(scope)?.conditions.find(({ type }) => type === 'ComputesAvailable');
-      if (found === undefined) return [];
-      const { type, status, reason, message } = found;
-      return [{ type, status, reason, message }];
-    },
+    conditions: (scope) => [
+      ...saidBy(made(scope, nova, 'nova'), 'ComputesAvailable'),
+      ...saidBy(made(scope, mariadb, 'mariadb'), 'BackedUp'),
+    ],
     status: (scope) => {
-      const computes = novaIn(scope)?.['computes'];
+      const { computes } = (made(scope, nova, 'nova')?.['status'] ?? {}) as { computes?: string };
       const wanted = Object.entries(phases).flatMap(([name, parts]) =>
         parts.filter((one) => one.spec(scope) !== undefined).map((one) => ({ phase: name, part: one })),
       );
+      const { publicEndpoint } = (made(scope, keystone, 'keystone')?.['status'] ?? {}) as { publicEndpoint?: string };
       const services = wanted.map(({ part: one }) => standingOf(scope, one));
       const open = wanted.find(({ part: one }) => scope.record.settled[one.id] !== 'Ready');
       return {
         phase: open?.phase ?? 'Ready',
+        ...between(releaseOfAll(scope), services),
         ...(computes === undefined ? {} : { computes }),
+        ...(publicEndpoint === undefined ? {} : { publicEndpoint }),
         progress: `${services.filter(({ ready }) => ready).length}/${services.length}`,
         services,
       };

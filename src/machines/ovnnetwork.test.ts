@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { live, marksOf, scopeWith } from '../../test/support/scope.ts';
 import { Shell } from '../../test/support/shell.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
+import { Annotation } from './engine/annotations.ts';
 import { ovnNetwork } from './ovnnetwork.ts';
 
 /** A Service of the OVNNetwork `a`, or of one that was called so before. */
@@ -16,14 +17,16 @@ const addresses = [addressed('a-nb-db-0', '10.96.0.6'), addressed('a-sb-db-0', '
 function specOf(
   id: string,
   objects: readonly KubeObject[] = [],
+  annotations: Record<string, string> = {},
 ): V1ServiceSpec & { readonly template?: V1PodTemplateSpec } {
   const child = ovnNetwork.children.find((each) => each.id === id);
   const spec = ovnNetwork.declaration.spec.parse({});
   const claims = ['nb-db', 'sb-db'].map((db) => {
-    const annotations = marksOf(Builtin.PersistentVolumeClaim, `data-a-${db}-0`, 'OVNNetwork/a');
-    return live(Builtin.PersistentVolumeClaim, `data-a-${db}-0`, { metadata: { annotations } });
+    const marks = marksOf(Builtin.PersistentVolumeClaim, `data-a-${db}-0`, 'OVNNetwork/a');
+    return live(Builtin.PersistentVolumeClaim, `data-a-${db}-0`, { metadata: { annotations: marks } });
   });
-  const due = child?.look(scopeWith<unknown>({ kind: 'OVNNetwork', spec, objects: [...objects, ...claims] })).due;
+  const given = { kind: 'OVNNetwork', spec, objects: [...objects, ...claims], annotations };
+  const due = child?.look(scopeWith<unknown>(given)).due;
   if (due?.verb !== 'create') throw new Error(`${id} is not made`);
   return due.object['spec'] as ReturnType<typeof specOf>;
 }
@@ -50,9 +53,9 @@ describe.each([
   };
 
   it('listens where its Service leads: by itself it has a socket only', () => {
-    expect(start().at(-1)?.split(' ')).toContain(`--remote=ptcp:${port}:0.0.0.0`);
+    expect(start().at(-1)?.split(' ')).toContain(`--remote=pssl:${port}:0.0.0.0`);
     expect(specOf(`${id}-member`).ports?.map((each) => each.port)).toEqual([port]);
-    expect(containerOf(id).readinessProbe?.exec?.command?.at(-1)).toBe(`tcp:127.0.0.1:${port}`);
+    expect(containerOf(id).readinessProbe?.exec?.command?.at(-1)).toBe(`ssl:127.0.0.1:${port}`);
   });
 
   it('makes its database once, and brings it to the schema of another image', () => {
@@ -66,8 +69,19 @@ describe.each([
 describe('northd', () => {
   it('is told by its arguments where both databases are: it reads no environment', () => {
     expect(containerOf('northd', addresses).command).toEqual(
-      expect.arrayContaining(['--ovnnb-db=tcp:10.96.0.6:6641', '--ovnsb-db=tcp:[fd00::7]:6642']),
+      expect.arrayContaining(['--ovnnb-db=ssl:10.96.0.6:6641', '--ovnsb-db=ssl:[fd00::7]:6642']),
     );
+  });
+
+  it('shows no certificate to databases of an older version, until all that is new is asked for', () => {
+    const command = ['sh', '-ec', 'exec ovsdb-server --remote=ptcp:6641:0.0.0.0'];
+    const spec = { template: { spec: { containers: [{ name: 'ovsdb', command }] } } };
+    const before = [...addresses, live(Builtin.StatefulSet, 'a-nb-db', { spec })];
+    const commandWith = (annotations: Record<string, string>) =>
+      specOf('northd', before, annotations).template?.spec?.containers[0]?.command?.join(' ');
+    expect(commandWith({})).toContain('--ovnnb-db=tcp:');
+    expect(commandWith({})).not.toContain('--certificate');
+    expect(commandWith({ [Annotation.renew]: 'true' })).toMatch(/--ovnnb-db=ssl:.* --certificate=/);
   });
 
   it('is not sent to the address of a Service that was there before: the cache may show one for a while', () => {

@@ -1,16 +1,20 @@
 import { z } from 'zod';
 import { Builtin } from '../kube/object.ts';
+import { Annotation } from './engine/annotations.ts';
 import type { Child } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { childName, type Scope } from './engine/scope.ts';
 import type { Unknown } from './parts/applied.ts';
 import { copiesOf } from './parts/data/copies.ts';
-import { leaving, raftMember, raftMounts, raftParts, type Database } from './parts/data/raft.ts';
+import { leaving, ovnCredentials, raftMember, raftMounts, raftParts, shown, type Database } from './parts/data/raft.ts';
+import { hasSpokenTLS, speakingTLS } from './parts/data/encryption.ts';
 import { transportSecret } from './parts/data/transport.ts';
 import { volumeOf } from './parts/data/volume.ts';
 import { counted } from './parts/nodes/counted.ts';
 import { nodesStep } from './parts/nodes/node-part.ts';
 import { ovnNodeParts } from './parts/nodes/ovn-node.ts';
+import { ingressPolicy } from './parts/pods/network-policy.ts';
+import { besides } from './parts/optional.ts';
 import { budget } from './parts/pods/budget.ts';
 import { apart, directPod, little, siblingImage, siblingRules } from './parts/pods/pod-spec.ts';
 import { service } from './parts/pods/service.ts';
@@ -20,6 +24,7 @@ import { forEach, oneOrSeveral } from './parts/several.ts';
 import {
   deletionPolicy,
   image,
+  networkPolicy,
   placement,
   release,
   releaseRules,
@@ -55,6 +60,7 @@ const spec = z.strictObject({
   )
     .optional()
     .describe('A northbound database that is run by somebody else. Not in this version.'),
+  networkPolicy,
   deletionPolicy,
 });
 
@@ -95,6 +101,7 @@ const south: Side = {
 const onNodes = ovnNodeParts<Spec>({
   base: north.image,
   southbound: (scope) => addressOf(scope, south),
+  isEncrypted,
   unless: (scope) => unaddressed(scope, south),
 });
 
@@ -158,11 +165,14 @@ export const ovnNetwork = defineKind(
   },
   {
     version: 1,
+    // Computes that pretend tell it of themselves.
+    reached: { users: [north.port, south.port], others: { Nova: [south.port] }, nodes: [south.port] },
     steps: {
       Deployed: {
         about: 'Both databases listen, and northd is active.',
         apply: [
-          transportSecret<Spec>(isCluster),
+          ingressPolicy<Spec>(),
+          besides(transportSecret<Spec>(() => true)),
           ...databaseServer(north),
           ...databaseServer(south),
           budget<Spec>({ of: 'northd', replicas: (cr) => cr.northdReplicas }),
@@ -183,11 +193,13 @@ export const ovnNetwork = defineKind(
                   '--unixctl=/run/ovn/ovn-northd.ctl',
                   `--ovnnb-db=${addressOf(scope, north) ?? ''}`,
                   `--ovnsb-db=${addressOf(scope, south) ?? ''}`,
+                  ...(isEncrypted(scope) ? shown() : []),
                 ],
                 env: { OVS_RUNDIR: '/run/ovn' },
                 mounts: [
                   { at: '/run/ovn', empty: true },
                   { at: '/tmp', empty: true },
+                  ...(isEncrypted(scope) ? [ovnCredentials(scope)] : []),
                 ],
                 startup: {
                   exec: { command: northdIsWell },
@@ -212,8 +224,8 @@ export const ovnNetwork = defineKind(
     },
     conditions: (scope) => [chassisAvailable(scope)],
     status: (scope) => ({
-      northboundDBEndpoint: `tcp:${childName(scope, north.id)}.${scope.namespace}.svc:${north.port}`,
-      southboundDBEndpoint: `tcp:${childName(scope, south.id)}.${scope.namespace}.svc:${south.port}`,
+      northboundDBEndpoint: `${schemeOf(scope)}:${childName(scope, north.id)}.${scope.namespace}.svc:${north.port}`,
+      southboundDBEndpoint: `${schemeOf(scope)}:${childName(scope, south.id)}.${scope.namespace}.svc:${south.port}`,
       ...known('northboundDBAddresses', addressOf(scope, north)),
       ...known('southboundDBAddresses', addressOf(scope, south)),
       // Neutron puts its networks back where it is another than the one it knew.
@@ -247,43 +259,49 @@ function databaseServer(side: Side): Child<Spec>[] {
   return [
     service<Spec>({ id: `${id}-service`, suffix: id, to: id, ports: { ovsdb: port }, headless: true }),
     memberServices(side),
-    statefulSet<Spec>({
-      id,
-      service: (scope) => childName(scope, id),
-      replicas: side.replicas,
-      areMembers: isCluster,
-      leaving,
-      image,
-      storage: (cr) => cr.dbStorage,
-      pod: (scope) => ({
-        ...(isCluster(scope.cr.spec) ? apart(scope, id, scope.cr.spec.spread) : {}),
-        ...directPod(scope, {
-          name: 'ovsdb',
-          image: image(scope),
-          user,
-          command: ['sh', '-ec', startScript(side)],
-          env: { OVS_RUNDIR: '/run/ovn' },
-          ports: { ovsdb: port },
-          mounts: [
-            { at: '/var/lib/openvswitch', volume: 'data' },
-            { at: '/run/ovn', empty: true },
-            { at: '/tmp', empty: true },
-            ...(isCluster(scope.cr.spec) ? raftMounts(scope, side) : []),
-          ],
-          startup: { ...answers(port), periodSeconds: 1, failureThreshold: 300 },
-          readiness: { ...answers(port), periodSeconds: 10 },
-          liveness: {
-            exec: { command: ['ovs-appctl', '-t', ctl, 'version'] },
-            periodSeconds: 30,
-            failureThreshold: 3,
-            timeoutSeconds: 10,
-          },
-          requests: little,
-          placement: scope.cr.spec,
-          ...(isCluster(scope.cr.spec) ? raftMember(side) : {}),
-        }),
+    speakingTLS(
+      statefulSet<Spec>({
+        id,
+        service: (scope) => childName(scope, id),
+        replicas: side.replicas,
+        areMembers: isCluster,
+        leaving,
+        image,
+        storage: (cr) => cr.dbStorage,
+        pod: (scope) => {
+          const encrypted = isEncrypted(scope);
+          return {
+            ...(isCluster(scope.cr.spec) ? apart(scope, id, scope.cr.spec.spread) : {}),
+            ...directPod(scope, {
+              name: 'ovsdb',
+              image: image(scope),
+              user,
+              command: ['sh', '-ec', startScript(side, encrypted)],
+              env: { OVS_RUNDIR: '/run/ovn' },
+              ports: { ovsdb: port },
+              mounts: [
+                { at: '/var/lib/openvswitch', volume: 'data' },
+                { at: '/run/ovn', empty: true },
+                { at: '/tmp', empty: true },
+                ...(isCluster(scope.cr.spec) ? raftMounts(scope, side) : encrypted ? [ovnCredentials(scope)] : []),
+              ],
+              startup: { ...answers(port, encrypted), periodSeconds: 1, failureThreshold: 300 },
+              readiness: { ...answers(port, encrypted), periodSeconds: 10 },
+              liveness: {
+                exec: { command: ['ovs-appctl', '-t', ctl, 'version'] },
+                periodSeconds: 30,
+                failureThreshold: 3,
+                timeoutSeconds: 10,
+              },
+              requests: little,
+              placement: scope.cr.spec,
+              ...(isCluster(scope.cr.spec) ? raftMember(side, encrypted) : {}),
+            }),
+          };
+        },
       }),
-    }),
+      isEncrypted,
+    ),
     oneOrSeveral(volumeOf<Spec>(volume), copiesOf<Spec>({ ...volume, madeAgain: true }), isCluster),
     ...raftParts(side, isCluster),
   ];
@@ -303,12 +321,30 @@ function memberServices({ id, port, replicas }: Side): Child<Spec> {
 }
 
 /** Where clients listen, which is what it is there for: not the socket on the Pod. */
-function answers(port: number) {
-  return { exec: { command: ['ovsdb-client', '--timeout=3', 'list-dbs', `tcp:127.0.0.1:${port}`] }, timeoutSeconds: 5 };
+function answers(port: number, encrypted: boolean) {
+  const asked = encrypted ? [...shown(), 'list-dbs', `ssl:127.0.0.1:${port}`] : ['list-dbs', `tcp:127.0.0.1:${port}`];
+  return { exec: { command: ['ovsdb-client', '--timeout=3', ...asked] }, timeoutSeconds: 5 };
+}
+
+/**
+ * Whoever speaks to these databases shows a certificate, without which he would rule the cloud. Those that were begun by a
+ * version that knew none go on without: all who use them would be shut out. To ask for all that is new is to ask for it.
+ */
+function isEncrypted(scope: Scope<Spec>): boolean {
+  const ref = { namespace: scope.namespace, name: childName(scope, north.id) };
+  const live = scope.lookup.get(Builtin.StatefulSet, ref);
+  if (scope.cr.metadata.annotations?.[Annotation.renew] === 'true') return true;
+  if (live === undefined) return scope.record.settled[north.id] === undefined || hasSpokenTLS(scope);
+  return JSON.stringify(live['spec']).includes('--remote=pssl:');
+}
+
+function schemeOf(scope: Scope<Spec>): 'ssl' | 'tcp' {
+  return isEncrypted(scope) ? 'ssl' : 'tcp';
 }
 
 /** The file appears whole or not at all, and is brought to the schema of the image. */
-function startScript({ file, port, schema }: Side): string {
+function startScript({ file, port, schema }: Side, encrypted: boolean): string {
+  const remote = encrypted ? [`pssl:${port}:0.0.0.0`, ...shown()].join(' ') : `ptcp:${port}:0.0.0.0`;
   const db = `/var/lib/openvswitch/${file}.db`;
   return `if [ ! -f ${db} ]; then
   rm -f ${db}.new; ovsdb-tool create ${db}.new ${schema}; mv ${db}.new ${db}
@@ -316,12 +352,12 @@ elif [ "$(ovsdb-tool needs-conversion ${db} ${schema})" = yes ]; then
   ovsdb-tool convert ${db} ${schema}
 fi
 exec ovsdb-server -vconsole:info --pidfile=/run/ovn/${file}_db.pid --unixctl=/run/ovn/${file}_db.ctl \\
-  --remote=punix:/run/ovn/${file}_db.sock --remote=ptcp:${port}:0.0.0.0 ${db}
+  --remote=punix:/run/ovn/${file}_db.sock --remote=${remote} ${db}
 `;
 }
 
 /**
- * `tcp:10.96.0.7:6641`, of a cluster that of each member, with commas; undefined until each Service has an address: ours,
+ * `ssl:10.96.0.7:6641`, of a cluster that of each member, with commas; undefined until each Service has an address: ours,
  * and not that of a resource of this name from before.
  */
 function addressOf(scope: Scope<Spec>, { id, port, replicas }: Side): string | undefined {
@@ -333,7 +369,7 @@ function addressOf(scope: Scope<Spec>, { id, port, replicas }: Side): string | u
     const isOurs = live?.metadata.ownerReferences?.some(({ uid }) => uid === scope.cr.metadata.uid);
     const ip = (live?.['spec'] as { clusterIP?: string } | undefined)?.clusterIP;
     if (isOurs !== true || ip === undefined || ip === '') return undefined;
-    return ip.includes(':') ? `tcp:[${ip}]:${port}` : `tcp:${ip}:${port}`;
+    return `${schemeOf(scope)}:${ip.includes(':') ? `[${ip}]` : ip}:${port}`;
   });
   return found.includes(undefined) ? undefined : found.join(',');
 }

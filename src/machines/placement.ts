@@ -5,12 +5,14 @@ import { type Scope } from './engine/scope.ts';
 import { acceptedData, databaseFiles, databaseOf } from './parts/data/database.ts';
 import { databaseSecrets } from './parts/data/secret.ts';
 import { configFiles } from './parts/data/config.ts';
-import { apiColumn, apiStatus, serviceUrl, wsgiApi } from './parts/openstack/api.ts';
+import { apiColumn, apiStatus, endpointsOf, serviceUrl, wsgiApi } from './parts/openstack/api.ts';
 import { catalogFiles, otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
+import { apiCertificate } from './parts/openstack/api-tls.ts';
 import { extraConfig } from './parts/openstack/extra-config.ts';
 import { authtokenSection, missingIdentity, servicePassword } from './parts/openstack/identity.ts';
 import { cacheSection, commonSections, databaseSection, osloConfig } from './parts/openstack/oslo.ts';
 import { catalogStep, cleanUpFor, databaseStep, schemaStep } from './parts/openstack/steps.ts';
+import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { imageFor, type Mount } from './parts/pods/pod-spec.ts';
 import { bin, configMounts } from './parts/pods/program.ts';
 import { uwsgiFiles } from './parts/pods/uwsgi.ts';
@@ -46,23 +48,30 @@ export const placement = defineKind(
   {
     version: 1,
     scales: 'api',
+    api: { port },
     recordOn: 'db-password',
     uses: serviceUses,
     steps: {
       SecretsReady: {
         about: 'Passwords and the configuration exist.',
         apply: [
+          ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
           servicePassword<Spec>(),
+          ...apiCertificate<Spec>('api'),
           configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
         ],
       },
       DBCreated: databaseStep<Spec>(),
-      DBSynced: schemaStep<Spec>(image, (scope) => ({
-        user,
-        command: [bin('placement-manage'), '--config-file', conf, 'db', 'sync'],
-        mounts: mounts(scope),
-      })),
+      DBSynced: schemaStep<Spec>({
+        image,
+        status: () => [bin('placement-status'), '--config-file', conf],
+        program: (scope) => ({
+          user,
+          command: [bin('placement-manage'), '--config-file', conf, 'db', 'sync'],
+          mounts: mounts(scope),
+        }),
+      }),
       Deployed: {
         about: 'The API runs and answers.',
         needs: ['database', 'cache', 'identity'],
@@ -72,7 +81,7 @@ export const placement = defineKind(
     },
     cleanUp: cleanUpFor<Spec>(),
     rebase: [acceptedData, otherCatalog],
-    status: (scope) => ({ apiEndpoint: endpoint(scope) }),
+    status: (scope) => endpointsOf(scope, endpoint(scope)),
   },
 );
 

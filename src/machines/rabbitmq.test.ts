@@ -9,6 +9,9 @@ const keys = ['username', 'password', 'cookie'];
 const credentials = live(Builtin.Secret, 'a-credentials', {
   digests: Object.fromEntries(keys.map((key) => [key, digest(key)])),
 });
+const certificate = live(Builtin.Secret, 'a-tls', {
+  digests: { 'tls.key': digest('k'), 'tls.crt': digest('c'), 'ca.crt': digest('a') },
+});
 
 const claim = live(Builtin.PersistentVolumeClaim, 'data-a-0', {
   metadata: { annotations: marksOf(Builtin.PersistentVolumeClaim, 'data-a-0', 'RabbitMQ/a') },
@@ -17,7 +20,9 @@ const claim = live(Builtin.PersistentVolumeClaim, 'data-a-0', {
 function made(id: string) {
   const child = rabbitmq.children.find((each) => each.id === id);
   const spec = rabbitmq.declaration.spec.parse({});
-  const due = child?.look(scopeWith<unknown>({ kind: 'RabbitMQ', spec, objects: [credentials, claim] })).due;
+  const due = child?.look(
+    scopeWith<unknown>({ kind: 'RabbitMQ', spec, objects: [credentials, certificate, claim] }),
+  ).due;
   if (due?.verb !== 'create') throw new Error(`${id} is not made`);
   return due;
 }

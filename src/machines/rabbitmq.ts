@@ -17,8 +17,17 @@ import { neverOlder } from './parts/data/never-older.ts';
 import { roomAt } from './parts/data/room.ts';
 import { generated, password } from './parts/data/secret.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
+import {
+  certificateFiles,
+  hasCertificate,
+  serverCertificate,
+  speakingTLS,
+  tlsField,
+  tlsStatus,
+} from './parts/data/encryption.ts';
 import { volumeOf, volumesOf } from './parts/data/volume.ts';
-import { credentialsOf, amqpPort } from './parts/openstack/messaging.ts';
+import { credentialsOf, amqpPort, amqpsPort } from './parts/openstack/messaging.ts';
+import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { apart, directPod, imageFor, type Program } from './parts/pods/pod-spec.ts';
 import { service } from './parts/pods/service.ts';
 import { has } from './parts/pods/template.ts';
@@ -28,6 +37,7 @@ import {
   clusterRules,
   deletionPolicy,
   image,
+  networkPolicy,
   placement,
   release,
   releaseRules,
@@ -48,6 +58,7 @@ const spec = z.strictObject({
     .default(false)
     .describe('A cluster of brokers: of 3 any one may be lost. It stays one; one broker is `replicas: 1`.'),
   spread,
+  networkPolicy,
   deletionPolicy,
 });
 
@@ -71,16 +82,19 @@ export const rabbitmq = defineKind(
     plural: 'rabbitmqs',
     about: 'The message broker of a cloud.',
     spec,
+    status: z.object({ tls: tlsField }),
     rules: [...releaseRules, ...clusterRules('clusterEnabled', 'a cluster of brokers'), ...storageRules],
   },
   {
     version: 1,
     scales: 'server',
     recordOn: 'credentials',
+    reached: { users: [amqpPort, amqpsPort], nodes: [amqpPort, amqpsPort] },
     steps: {
       SecretsReady: {
         about: 'User, password, cookie and the configuration exist.',
         apply: [
+          ingressPolicy<Spec>(),
           generated<Spec>({
             id: 'credentials',
             keys: { username: password(16), password: password(32), cookie: password(32) },
@@ -91,6 +105,7 @@ export const rabbitmq = defineKind(
             },
             rotate: { as: 'password', keys: ['password'] },
           }),
+          serverCertificate<Spec>(),
           configFiles<Spec>({ id: 'config', files }),
           ...brokerSecrets,
         ],
@@ -102,56 +117,67 @@ export const rabbitmq = defineKind(
             id: 'service',
             suffix: '',
             to: 'server',
-            ports: { amqp: amqpPort, management: 15672, prometheus: 15692, distribution: 25672, epmd: 4369 },
+            ports: {
+              amqp: amqpPort,
+              amqps: amqpsPort,
+              management: 15672,
+              prometheus: 15692,
+              distribution: 25672,
+              epmd: 4369,
+            },
             headless: true,
           }),
           neverOlder(
-            statefulSet<Spec>({
-              id: 'server',
-              suffix: '',
-              service: (scope) => scope.name,
-              replicas: (cr) => cr.replicas,
-              areMembers: isBrokerCluster,
-              unless: (scope) =>
-                isBrokerCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume.id, 'clusterEnabled: true'),
-              leaving: brokers.leaving,
-              image: (scope) => imageFor(scope, 'rabbitmq'),
-              storage: (cr) => cr.storage,
-              config: (scope) => sourceOf(scope, files),
-              pod: (scope) => ({
-                ...(isBrokerCluster(scope.cr.spec) ? apart(scope, 'server', scope.cr.spec.spread) : {}),
-                ...directPod(scope, {
-                  name: 'rabbitmq',
-                  image: imageFor(scope, 'rabbitmq'),
-                  user,
-                  // The wrapper on the PATH sends what the broker says to a file.
-                  command: ['/usr/lib/rabbitmq/bin/rabbitmq-server'],
-                  env: environment(scope),
-                  ports: { amqp: amqpPort, management: 15672, prometheus: 15692 },
-                  mounts: [
-                    { at: '/etc/rabbitmq', secret: childName(scope, 'config') },
-                    { at: '/var/lib/rabbitmq', volume: 'data' },
-                    { at: '/var/log/rabbitmq', empty: true },
-                    { at: '/tmp', empty: true },
-                    ...(isBrokerCluster(scope.cr.spec) ? brokerMounts(scope) : []),
-                  ],
-                  // It listens once all else of it is up, and says nothing of connections without a word.
-                  startup: { ...listens, periodSeconds: 1, failureThreshold: 300 },
-                  readiness: has(scope, 'tells what is full') ? takesMessages : { ...listens, periodSeconds: 5 },
-                  // This starts an Erlang of its own, which takes long where processors are scarce; so it is asked seldom.
-                  liveness: {
-                    exec: { command: ['rabbitmq-diagnostics', '--quiet', 'ping'] },
-                    periodSeconds: 60,
-                    failureThreshold: 5,
-                    timeoutSeconds: 60,
-                  },
-                  grace: 60,
-                  requests: { cpu: '100m' },
-                  placement: scope.cr.spec,
-                  ...(isBrokerCluster(scope.cr.spec) ? brokerMember(environment(scope)) : {}),
+            speakingTLS(
+              statefulSet<Spec>({
+                id: 'server',
+                suffix: '',
+                service: (scope) => scope.name,
+                replicas: (cr) => cr.replicas,
+                areMembers: isBrokerCluster,
+                unless: (scope) =>
+                  isBrokerCluster(scope.cr.spec)
+                    ? undefined
+                    : unlessOfCluster(scope, volume.id, 'clusterEnabled: true'),
+                leaving: brokers.leaving,
+                image: (scope) => imageFor(scope, 'rabbitmq'),
+                storage: (cr) => cr.storage,
+                config: (scope) => sourceOf(scope, files),
+                pod: (scope) => ({
+                  ...(isBrokerCluster(scope.cr.spec) ? apart(scope, 'server', scope.cr.spec.spread) : {}),
+                  ...directPod(scope, {
+                    name: 'rabbitmq',
+                    image: imageFor(scope, 'rabbitmq'),
+                    user,
+                    // The wrapper on the PATH sends what the broker says to a file.
+                    command: ['/usr/lib/rabbitmq/bin/rabbitmq-server'],
+                    env: environment(scope),
+                    ports: { amqp: amqpPort, management: 15672, prometheus: 15692 },
+                    mounts: [
+                      { at: '/etc/rabbitmq', secret: childName(scope, 'config') },
+                      { at: '/var/lib/rabbitmq', volume: 'data' },
+                      { at: '/var/log/rabbitmq', empty: true },
+                      { at: '/tmp', empty: true },
+                      ...(isBrokerCluster(scope.cr.spec) ? brokerMounts(scope) : []),
+                    ],
+                    // It listens once all else of it is up, and says nothing of connections without a word.
+                    startup: { ...listens, periodSeconds: 1, failureThreshold: 300 },
+                    readiness: has(scope, 'tells what is full') ? takesMessages : { ...listens, periodSeconds: 5 },
+                    // This starts an Erlang of its own, which takes long where processors are scarce; so it is asked seldom.
+                    liveness: {
+                      exec: { command: ['rabbitmq-diagnostics', '--quiet', 'ping'] },
+                      periodSeconds: 60,
+                      failureThreshold: 5,
+                      timeoutSeconds: 60,
+                    },
+                    grace: 60,
+                    requests: { cpu: '100m' },
+                    placement: scope.cr.spec,
+                    ...(isBrokerCluster(scope.cr.spec) ? brokerMember(environment(scope)) : {}),
+                  }),
                 }),
               }),
-            }),
+            ),
             { image: (scope) => imageFor(scope, 'rabbitmq'), claim: claimOf },
           ),
           data,
@@ -159,6 +185,7 @@ export const rabbitmq = defineKind(
         ],
       },
     },
+    status: tlsStatus,
   },
 );
 
@@ -202,6 +229,15 @@ function claimOf(scope: { readonly name: string }): string {
   return `data-${scope.name}-0`;
 }
 
+/** Before TLS 1.3 Erlang cannot read such a certificate. */
+const encrypted = [
+  `listeners.ssl.default = ${amqpsPort}`,
+  'ssl_options.certfile = /etc/rabbitmq/tls.crt',
+  'ssl_options.keyfile = /etc/rabbitmq/tls.key',
+  'ssl_options.cacertfile = /etc/rabbitmq/ca.crt',
+  'ssl_options.versions.1 = tlsv1.3',
+];
+
 function files(scope: Scope<Spec>): Files {
   const secret = credentialsOf(scope.name);
   return {
@@ -213,6 +249,7 @@ function files(scope: Scope<Spec>): Files {
         'log.console = true',
         'log.file = false',
         'vm_memory_high_watermark.relative = 0.4',
+        ...(hasCertificate(scope) ? encrypted : []),
         '',
       ].join('\n'),
     ],
@@ -225,6 +262,7 @@ function files(scope: Scope<Spec>): Files {
       { secret, key: 'username', as: 'json' },
       '", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}]}\n',
     ],
+    ...certificateFiles(scope),
     enabled_plugins: ['[rabbitmq_management,rabbitmq_prometheus].\n'],
     ...(isBrokerCluster(scope.cr.spec) ? brokerFiles() : {}),
   };

@@ -8,7 +8,11 @@ import { definition, deployment, job, object, statefulSet, template, testApi, te
 
 /** What a real cluster does and the sandbox refuses, as docs/sandbox.md lists it, and an object that asks for it. */
 const refused: readonly [what: string, type: ResourceType, ...objects: KubeObject[]][] = [
-  ['Services other than `ClusterIP`', Builtin.Service, object(Builtin.Service, 'a', { spec: { type: 'NodePort' } })],
+  [
+    'Services of type `ExternalName`',
+    Builtin.Service,
+    object(Builtin.Service, 'a', { spec: { type: 'ExternalName' } }),
+  ],
   [
     '`paused` and `minReadySeconds` of workloads',
     Builtin.Deployment,
@@ -96,9 +100,9 @@ it.each(refused)('refuses %s', (_what, type, ...objects) => {
 /** The same of requests. */
 const unanswered: readonly [what: string, method: string, path: string, status: number, contentType: string][] = [
   [
-    'kinds that no cloud of ours is made of: Ingress, CronJob, Role, ResourceQuota, PersistentVolume and their like',
+    'kinds that no cloud of ours is made of: CronJob, Role, ResourceQuota, PersistentVolume and their like',
     'GET',
-    '/apis/networking.k8s.io/v1/namespaces/default/ingresses/a',
+    '/apis/batch/v1/namespaces/default/cronjobs/a',
     501,
     '',
   ],

@@ -354,7 +354,7 @@ describe('the pages', () => {
 
   it.each([
     ['image: quay.io/openstack.kolla/keystone:new', 'back to DBCreated, and from there on to DBSynced → Deployed'],
-    ['release: "2025.2"', 'back to DBCreated, and wait there: the database is at release 2026.1'],
+    ['release: "2025.2"', 'It would go from Ready back to DBSynced, and from there on to Deployed'],
     ['deletionPolicy: Delete', 'It would stay in Ready.'],
   ])('says of %s which way it would go', async (spec, said) => {
     await bringUp();

@@ -83,7 +83,7 @@ describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind, plural, group })
   it('explains its deepest field', () => {
     const depth = (path: string): number => path.split('.').length;
     const paths = placesOf(definitionOf(kind)).flatMap(({ path, isGiven }) => (isGiven ? [path] : []));
-    const [deepest = 'spec'] = paths.filter((path) => !path.endsWith('*')).toSorted((a, b) => depth(b) - depth(a));
+    const [deepest = 'spec'] = paths.filter((path) => !path.includes('*')).toSorted((a, b) => depth(b) - depth(a));
     const asked = deepest.replaceAll('[]', '');
     expect(kubectl('explain', `${plural}.${asked}`)).toContain(`FIELD: ${asked.split('.').at(-1)} <`);
   });

@@ -45,10 +45,10 @@ export const defects: readonly Defect[] = [
     in: 'src/machines/mariadb.ts',
     changes: [
       [
-        '                  ports: { mysql: 3306 },\n                  mounts: [',
-        "                  env: { MYSQL_ROOT_PASSWORD: { secret: childName(scope, 'root-password'), key: 'password' } },\n                  ports: { mysql: 3306 },\n                  mounts: [",
+        '                    ports: { mysql: 3306 },\n                    mounts: [',
+        "                    env: { MYSQL_ROOT_PASSWORD: { secret: childName(scope, 'root-password'), key: 'password' } },\n                    ports: { mysql: 3306 },\n                    mounts: [",
       ],
-      [' --init-file=/etc/mariadb/init.sql\n', '\n'],
+      [' --init-file=/etc/mariadb/init.sql', ''],
     ],
     seenBy: [
       'src/machines/mariadb.test.ts',
@@ -190,7 +190,10 @@ export const defects: readonly Defect[] = [
     wrong: 'The Job has no configuration file, and so no connection to a database.',
     in: 'src/machines/placement.ts',
     changes: [
-      ['        mounts: mounts(scope),\n      })),\n      Deployed', '        mounts: [],\n      })),\n      Deployed'],
+      [
+        '          mounts: mounts(scope),\n        }),\n      }),\n      Deployed',
+        '          mounts: [],\n        }),\n      }),\n      Deployed',
+      ],
     ],
     seenBy: [
       'src/machines/kolla.test.ts',
@@ -297,7 +300,7 @@ export const defects: readonly Defect[] = [
     name: 'OVN’s databases listen on a socket only',
     wrong: 'ovsdb-server listens on no port by itself: nobody outside of the Pod reaches it.',
     in: 'src/machines/ovnnetwork.ts',
-    changes: [[' --remote=ptcp:${port}:0.0.0.0', '']],
+    changes: [[' --remote=${remote}', '']],
     seenBy: [
       'src/machines/ovnnetwork.test.ts',
       'the database server of nb-db',
@@ -344,8 +347,7 @@ export const defects: readonly Defect[] = [
     wrong: 'The OVN driver reads its connections from the section [ovn] of ml2_conf.ini.',
     in: 'src/machines/neutron.ts',
     changes: [
-      ["        ovn_nb_connection: network.northboundDBAddresses ?? '',\n", ''],
-      ["        ovn_sb_connection: network.southboundDBAddresses ?? '',\n", ''],
+      ["        ...ovnSection(networkOf(scope), 'nb', 'sb'),\n", ''],
       [
         "env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },",
         "env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron', OVN_NB_CONNECTION: networkOf(scope).northboundDBAddresses ?? '' },",
@@ -455,7 +457,7 @@ export const defects: readonly Defect[] = [
     in: `${parts}/pods/uwsgi.ts`,
     changes: [
       ['    ...probes,\n', ''],
-      ['    ...(asks ? asksDatabase(port, probes) : {}),\n', ''],
+      ['    ...(asks ? asksDatabase(probes) : {}),\n', ''],
     ],
     seenBy: [
       'src/machines/kolla.test.ts',
@@ -483,6 +485,28 @@ export const defects: readonly Defect[] = [
       'src/machines/kolla.test.ts',
       'every Pod of every kind',
       'stands in the catalog as clients look it up, with the roles that others ask of it',
+    ],
+  },
+  {
+    name: 'a schema loses what Pods of the release before still read',
+    wrong: 'A rollout is complete while Pods of before finish what they were asked: they fail on the smaller schema.',
+    in: `${parts}/data/schema.ts`,
+    changes: [['.find(isLeaving)', '.find(() => false)']],
+    seenBy: [
+      'src/machines/contract.test.ts',
+      'A release that takes something away from the schema',
+      'does so once no Pod of the one before is left, and has no way back then',
+    ],
+  },
+  {
+    name: 'old programs are put on a schema that they do not read',
+    wrong: 'What a release has taken away does not come back with its predecessor.',
+    in: `${parts}/data/schema.ts`,
+    changes: [[" || jobs[contractID]?.['release'] === newest", '']],
+    seenBy: [
+      'src/machines/contract.test.ts',
+      'A release that takes something away from the schema',
+      'does so once no Pod of the one before is left, and has no way back then',
     ],
   },
 ];

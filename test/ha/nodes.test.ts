@@ -1,130 +1,123 @@
 import { execFileSync } from 'node:child_process';
-import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { installOperator, leader, makeNamespace, operatorNamespace } from '../node/cloud.ts';
+import type { KubeObject } from '../../src/kube/object.ts';
+import { leader, operatorNamespace } from '../node/cloud.ts';
 import { dump } from '../node/dump.ts';
-import { get, kubectl, list } from '../node/kubectl.ts';
-import { kept, readyAgain, sql, standing } from '../node/life.ts';
-import { answering, outages, replies, startRequests } from '../node/requests.ts';
-import { applyControlPlane, cloud, name } from '../node/whole-cloud.ts';
+import { get, kubectl, list, within } from '../node/kubectl.ts';
+import { crashPod, kept, podsOf, readyAgain, sql, standing } from '../node/life.ts';
+import { answering } from '../node/requests.ts';
+import { cloud, name } from '../node/whole-cloud.ts';
+import { bringUp, endProcesses, join, lose, nodes, rows, seconds, single, tell } from './cloud.ts';
 
-/**
- * A highly available cloud on three real nodes, each as a machine of its own. Who asks it is on a fourth, with the API
- * server, which stays.
- */
-const numbers = ['2', '3', '4'];
 /** How long nobody may be answered when a node is lost: Kubernetes takes 40 s to notice, and its Pods are asked until then. */
-const boundSeconds = 60;
-const rows: string[] = [];
+const lostNode = 60;
+const lostProcess = 10;
+const clusters = ['mariadb', 'rabbitmq', 'ovn-nb-db', 'ovn-sb-db'].map((of) => `${name}-${of}`);
 
-beforeAll(async () => {
-  await kubectl(['cordon', 'node1']);
-  join(...numbers);
-  await installOperator();
-  await makeNamespace(cloud);
-  const start = Date.now();
-  await applyControlPlane({ availability: 'HA', ovnNetwork: {}, nova: { virtType: 'fake' } });
-  const ready = await readyAgain(600);
-  rows.push(`all is Ready ${((ready - start) / 1000).toFixed(0)} s after it was applied`);
-  await startRequests(cloud, `${name}-keystone`, 'node1');
-});
-afterAll(() => {
+beforeAll(bringUp);
+afterAll(async () => {
   console.log(rows.join('\n'));
-  join('--off', ...numbers);
+  if (process.env['KEEP_NODE'] !== undefined) return;
+  await kubectl(['uncordon', 'node1']);
+  await kubectl(['delete', 'namespace', cloud, within(180)]);
 });
 beforeEach(({ onTestFailed }) => {
   onTestFailed(async () => console.log(await dump([cloud])), 120_000);
 });
 
 it('has each member of a cluster on a node of its own', async () => {
-  for (const of of ['mariadb', 'rabbitmq', 'ovn-nb-db', 'ovn-sb-db']) {
-    const pods = (await list(cloud, 'pods')).filter(({ metadata }) => new RegExp(`-${of}-[0-9]$`).test(metadata.name));
-    expect(new Set(pods.map(nodeOf)).size, of).toBe(3);
+  for (const of of clusters) {
+    const pods = (await list(cloud, 'pods')).filter(({ metadata }) => new RegExp(`^${of}-[0-9]$`).test(metadata.name));
+    expect(new Set(pods.map(nodeOf)).size, of).toBe(nodes.length);
   }
 });
 
-it('goes on when the node fails that the leading operator is on, and takes it back', async () => {
-  const before = await leader();
-  const node = nodeOf(await get(operatorNamespace, 'pod', before));
-  const number = node.replace('node', '');
+it('goes on when any one Pod is killed', async () => {
+  const kill = (pod: string) => kubectl(['delete', 'pod', '-n', cloud, pod, '--grace-period=1', within(60)]);
   await lose(
-    `${node}, with the leading operator, has no power`,
-    120,
-    () => join('--off', number),
-    () => join(number),
+    lostProcess,
+    (await podsOf()).map((pod) => ({ what: `${pod} killed`, begin: () => kill(pod) })),
   );
+});
+
+it('goes on when the process of any one container is killed', async () => {
+  const losses = await Promise.all(
+    (await podsOf()).map(async (pod) => {
+      const spec = (await get(cloud, 'pod', pod))?.['spec'] as { containers: { name: string }[] } | undefined;
+      return (spec?.containers ?? []).map((container) => ({
+        what: `${container.name} of ${pod} crashed`,
+        begin: () => crashPod(pod, container.name, endProcesses),
+      }));
+    }),
+  );
+  await lose(lostProcess, losses.flat());
+});
+
+it('gives each member that has lost its volume another one, with all that is to be in it', async () => {
+  const members = clusters.flatMap((of) => [0, 1, 2].map((ordinal) => `${of}-${ordinal}`));
+  await lose(
+    lostProcess,
+    members.map((member) => ({
+      what: `volume of ${member} lost`,
+      begin: async () => {
+        await kubectl(['delete', '-n', cloud, `pvc/data-${member}`, '--wait=false']);
+        await kubectl(['delete', '-n', cloud, `pod/${member}`, within(60)]);
+      },
+    })),
+  );
+});
+
+it('goes on when any node has no power for five minutes, the one of the leading operator, too', async () => {
+  const before = await leader();
+  const first = Number(nodeOf(await get(operatorNamespace, 'pod', before)).replace('node', ''));
+  const off = (node: number) => ({
+    what: `node${node}${node === first ? ', with the leading operator,' : ''} has no power`,
+    seconds: 300,
+    begin: () => join('--off', node),
+    end: () => join(node),
+  });
+  await lose(lostNode, [off(first)]);
   expect(await leader()).not.toBe(before);
+  await lose(lostNode, nodes.filter((node) => node !== first).map(off));
 });
 
 it('goes on when the cable of a node is cut', async () => {
-  const cable = (state: 'down' | 'up') => execFileSync('ip', ['link', 'set', 'osolan3', state]);
-  await lose(
-    'the cable of node3 is cut',
-    90,
-    () => cable('down'),
-    () => cable('up'),
-  );
+  const cable = (state: 'down' | 'up') => () => execFileSync('ip', ['link', 'set', 'osolan3', state]);
+  await lose(lostNode, [{ what: 'the cable of node3 is cut', seconds: 120, begin: cable('down'), end: cable('up') }]);
 });
 
-it('answers every request while a node is drained', async () => {
-  const drain = ['drain', 'node4', '--ignore-daemonsets', '--delete-emptydir-data', '--timeout=600s'];
-  const failed = await lose(
-    'node4 is drained',
-    0,
-    () => kubectl(drain),
-    () => kubectl(['uncordon', 'node4']),
-  );
+it('goes on when two nodes that see each other do not reach the API server', async () => {
+  const wall = (change: '-I' | '-D') => () => {
+    for (const from of ['10.89.0.2', '10.88.1.0/24', '10.89.0.3', '10.88.2.0/24'])
+      execFileSync('iptables', [change, 'INPUT', '-s', from, '-j', 'DROP']);
+  };
+  const what = 'node2 and node3 do not reach the API server';
+  await lose(lostNode, [{ what, seconds: 120, begin: wall('-I'), end: wall('-D') }]);
+});
+
+it('answers every request while each node is drained', async () => {
+  const drain = (node: number) => ({
+    what: `node${node} is drained`,
+    begin: () => kubectl(['drain', `node${node}`, '--ignore-daemonsets', '--delete-emptydir-data', '--timeout=600s']),
+    end: () => kubectl(['uncordon', `node${node}`]),
+  });
+  const failed = await lose(lostProcess, nodes.map(drain));
   // Glance has one volume, and so one Pod; it waits for the node that has that.
-  expect(failed.filter((service) => !['glance', 'image bytes'].includes(service))).toEqual([]);
+  expect(failed.filter((service) => !single.includes(service))).toEqual([]);
 });
 
 it('comes back by itself after all of them had no power at once', async () => {
   const before = await standing();
   const start = Date.now();
-  join('--off', ...numbers);
-  join(...numbers);
+  join('--off', ...nodes);
+  join(...nodes);
   const ready = await readyAgain(900);
-  rows.push(`no node had power: Ready again after ${((ready - start) / 1000).toFixed(0)} s`);
+  tell(`no node had power: Ready again after ${seconds(start, ready)} s`);
   await answering(cloud, ready, 60);
   expect(await standing()).toEqual(before);
   for (const member of [1, 2]) expect(await sql(kept, member), `member ${member}`).toBe(before.data);
 });
 
-/** Does it for so many seconds under load; resolves to the services of which requests failed. */
-async function lose(
-  what: string,
-  seconds: number,
-  begin: () => unknown,
-  end: () => unknown,
-): Promise<readonly string[]> {
-  const before = await standing();
-  const start = Date.now();
-  await begin();
-  await pause(Math.max(0, start + seconds * 1000 - Date.now()));
-  await end();
-  const ready = await readyAgain(600);
-  await answering(cloud, ready, 60);
-  const found = outages(await replies(cloud, start));
-  const told = [...found].map(
-    ([service, { longest, failed }]) => `${service} ${(longest / 1000).toFixed(0)} s (${failed} failed in all)`,
-  );
-  rows.push(
-    `${what}: Ready again after ${((ready - start) / 1000).toFixed(0)} s; ${told.join(', ') || 'no request failed'}`,
-  );
-  console.log(rows.at(-1));
-  const lasting = [...found].filter(([, { longest }]) => longest > boundSeconds * 1000);
-  expect(lasting.map(([service]) => service).filter((service) => !['glance', 'image bytes'].includes(service))).toEqual(
-    [],
-  );
-  expect((await standing()).jobs).toEqual(before.jobs);
-  for (const member of [0, 1, 2]) expect(await sql(kept, member), `member ${member}`).toBe(before.data);
-  return [...found.keys()];
-}
-
-function nodeOf(pod: object | undefined): string {
-  return (pod as { spec?: { nodeName?: string } } | undefined)?.spec?.nodeName ?? '';
-}
-
-function join(...args: readonly string[]): void {
-  execFileSync('bash', ['cluster/node-join.sh', ...args], { stdio: 'inherit' });
+function nodeOf(pod: KubeObject | undefined): string {
+  return (pod?.['spec'] as { nodeName?: string } | undefined)?.nodeName ?? '';
 }

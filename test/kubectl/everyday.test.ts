@@ -160,7 +160,7 @@ it('says who one is, and what it does not do', async () => {
   expect(await k('auth', 'whoami')).toContain('sandbox');
   expect(await k('top', 'pods')).toContain('Metrics API not available');
   expect(await k('logs', 'deployment/keystone-api')).toContain('the sandbox runs no program');
-  expect(await k('get', 'ingress')).toContain('the sandbox does not emulate ingresses.networking.k8s.io');
+  expect(await k('get', 'cronjobs')).toContain('the sandbox does not emulate cronjobs.batch');
 });
 
 it('lists what a deleted resource has left, and takes it away when told', async () => {

@@ -1,23 +1,18 @@
 import { execFileSync } from 'node:child_process';
-import { condition, installOperator, makeNamespace, operatorNamespace } from '../node/cloud.ts';
-import { cluster, get, kubectl, list } from '../node/kubectl.ts';
-import { sql } from '../node/life.ts';
+import { condition, ensureOperator, makeNamespace } from '../node/cloud.ts';
+import { cluster, kubectl, list } from '../node/kubectl.ts';
+import { makeImage } from '../node/life.ts';
 import { startRequests } from '../node/requests.ts';
-import { applyControlPlane, cloud, controlPlane, lines, name } from '../node/whole-cloud.ts';
+import { applyControlPlane, cloud, controlPlane, name } from '../node/whole-cloud.ts';
 
 /** Operator, cloud, an image in it, and requests that go on. What is there already stays. */
-export async function bringUp(): Promise<void> {
-  if ((await get(operatorNamespace, 'deployment', 'openstack-operator')) === undefined) await installOperator();
+export async function bringUp(spec?: object, trusted?: { readonly authority: string }): Promise<void> {
+  await ensureOperator();
   await makeNamespace(cloud);
-  await applyControlPlane();
+  await applyControlPlane(spec);
   await condition(cloud, controlPlane, 'Ready', 420);
-  if ((await sql(`SELECT id FROM ${name}_glance__glance.images WHERE status = 'active'`)) === '') {
-    await lines(
-      `cd /tmp; head -c 1048576 /dev/urandom >picture
-       openstack image create --disk-format raw --container-format bare --file picture picture -f value -c status`,
-    );
-  }
-  await startRequests(cloud, `${name}-keystone`);
+  await makeImage();
+  await startRequests(cloud, `${name}-keystone`, trusted);
 }
 
 export function patch(spec: object): Promise<string> {

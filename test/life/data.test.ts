@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { begun, children, condition, secret } from '../node/cloud.ts';
+import { plugin } from '../support/plugin.ts';
 import { dump } from '../node/dump.ts';
-import { get, kubectl, list, until, within } from '../node/kubectl.ts';
+import { cluster, get, kubectl, list, until, within } from '../node/kubectl.ts';
 import { changed, readyAgain, sql, standing } from '../node/life.ts';
 import { answering, stopRequests } from '../node/requests.ts';
 import { applyControlPlane, cloud, controlPlane, lines, name } from '../node/whole-cloud.ts';
@@ -12,7 +13,7 @@ const withDatabase = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 
 /** One story: each test begins where the one before it ended. */
 describe('Data of a whole cloud', () => {
-  beforeAll(bringUp);
+  beforeAll(() => bringUp());
 
   beforeEach(({ onTestFailed }) => {
     onTestFailed(async () => console.log(await dump([cloud])), 120_000);
@@ -20,7 +21,7 @@ describe('Data of a whole cloud', () => {
 
   it('stops at a replaced volume of MariaDB, and is the same cloud when the dump is put back', async () => {
     const before = await standing();
-    const saved = await dumpOfAll();
+    const saved = await plugin(cluster().kubeconfig, 'backup', '-n', cloud);
     const lost = Date.now();
     await kubectl(['delete', 'persistentvolumeclaim', '-n', cloud, `data-${name}-mariadb-0`, '--wait=false']);
     await kubectl(['delete', 'pod', '-n', cloud, `${name}-mariadb-0`, within(90)]);
@@ -113,12 +114,6 @@ const keptKinds = ['Secret', 'PersistentVolumeClaim'];
 
 function seconds(from: number, to: number): string {
   return ((to - from) / 1000).toFixed(1);
-}
-
-/** All databases of the cloud, as SQL that makes them again; users and rights are not in it. */
-async function dumpOfAll(): Promise<string> {
-  const command = ['mariadb-dump', '--defaults-file=/etc/mariadb/local.cnf', '--single-transaction', '--databases'];
-  return kubectl(['exec', '-n', cloud, `${name}-mariadb-0`, '--', ...command, ...(await databases())]);
 }
 
 async function databases(): Promise<string[]> {

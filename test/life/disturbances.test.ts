@@ -30,7 +30,7 @@ const apis: Readonly<Record<string, readonly Asked[]>> = {
 
 /** One cloud under requests that go on; each test ends with all of it Ready, and the next begins there. */
 describe('Life of a whole cloud', () => {
-  beforeAll(bringUp);
+  beforeAll(() => bringUp());
 
   beforeEach(({ onTestFailed }) => {
     onTestFailed(async () => console.log(await dump([cloud])), 120_000);

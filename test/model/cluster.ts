@@ -75,12 +75,7 @@ export async function sandbox(kinds: readonly Kind[]): Promise<Cluster> {
       return digest(text);
     },
     get: (type, name) => cloud.get(type, name),
-    list: (type, labels) => {
-      const labelSelector = Object.entries(labels)
-        .map(([label, value]) => `${label}=${value}`)
-        .join(',');
-      return world.api.list(type, { namespace, labelSelector }).items;
-    },
+    list: (type, labels) => world.api.store.list(type, namespace).filter((object) => hasLabels(object, labels)),
     behave: (component, fault) => {
       const end = world.behave((pod) => hasLabels(pod, component), behaviours[fault]);
       return Promise.resolve(() => Promise.resolve(end()));

@@ -195,7 +195,7 @@ class NamespaceOfCluster implements Cluster {
     await this.#operator?.stop();
     this.#operator = undefined;
     for (const { type, store } of this.#stores.values()) {
-      if (!type.namespaced) continue;
+      if (!type.namespaced || type.isOptional === true) continue;
       const { items } = await this.#admin.list(type, { namespace: this.namespace });
       for (const object of items) store.remember(object);
     }

@@ -29,6 +29,7 @@ export function barrenScope(kind: Kind, cr: KubeObject): Scope<unknown> {
     lookup: {
       get: () => undefined,
       isUnread: () => false,
+      isServed: () => true,
       refusal: () => undefined,
       labelled: () => [],
       pods: () => [],
@@ -40,6 +41,7 @@ export function barrenScope(kind: Kind, cr: KubeObject): Scope<unknown> {
     stored: undefined,
     ran: () => [],
     attempts: {},
+    kinds: [],
     referrer: undefined,
     namespaceTerminating: false,
     definitionTerminating: false,
@@ -66,6 +68,7 @@ function worldOf(cluster: Cluster, kind: Kind, cr: KubeObject): World {
     stored: stored === undefined ? undefined : readLedger(undefined, stored.record),
     ran: (object) => Object.values(storedLedger(object)?.settled ?? {}),
     attempts: stored?.attempts ?? {},
+    kinds: cluster.kinds,
     referrer: referrerOf(cluster, kind, cr),
     namespaceTerminating: false,
     definitionTerminating: false,
@@ -94,6 +97,7 @@ function lookupOf(cluster: Cluster, kind: Kind, cr: KubeObject): Lookup {
       return found === undefined || !isSeen ? undefined : slim(type)(found);
     },
     isUnread: () => false,
+    isServed: () => true,
     refusal: () => undefined,
     labelled: (type) =>
       cluster

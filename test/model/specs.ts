@@ -13,7 +13,8 @@ type Spec = Readonly<Record<string, unknown>>;
 
 /** A resource as a user writes it: as its sample has it, or with the least that is asked for, and with this besides. */
 export function crFor(kind: Kind, namespace: string, name: string, spec: Spec = {}): KubeObject {
-  const base = sampleOf(kind) ?? kind.declaration.minimal ?? {};
+  const least = sampleOf(kind) ?? kind.declaration.minimal ?? {};
+  const base = merged(least, withData[kind.declaration.kind] ?? {});
   return {
     apiVersion: `${GROUP}/${VERSION}`,
     kind: kind.declaration.kind,
@@ -21,6 +22,9 @@ export function crFor(kind: Kind, namespace: string, name: string, spec: Spec = 
     spec: merged(base, spec),
   };
 }
+
+/** What a spec says besides, so that there is data of which a deletion can tell. */
+const withData: Readonly<Record<string, object>> = { OpenStackControlPlane: { tls: { enabled: true } } };
 
 const samples = join(import.meta.dirname, '..', '..', 'samples');
 
@@ -69,7 +73,8 @@ export function naming(
     const cr = crFor(kind, 'default', 'probe', set);
     if (typeof parse(kind, cr) === 'string') continue;
     const asks = child.foreign?.(barrenScope(kind, cr)).some(({ ref }) => ref.name === name);
-    if (asks === true) return { set, unset: nested(path, null), field: path.join('.') };
+    // What is around it may make no sense without it.
+    if (asks === true) return { set, unset: nested(path.slice(0, 1), null), field: path.join('.') };
   }
   return undefined;
 }

@@ -48,7 +48,7 @@ export function partsOf(kind: Kind, kinds: readonly Kind[]): Part[] {
   return kind.stepNames.map((step) => {
     const { apply = [], needs = [] } = kind.plan.steps[step] ?? {};
     const peers = peersOf(kind, kinds).filter(({ use }) => (needs as readonly string[]).includes(use));
-    const children = apply.filter(isWanted);
+    const children = apply.flatMap((child) => child.members?.(scope) ?? [child]).filter(isWanted);
     return {
       kind,
       step,

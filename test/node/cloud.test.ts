@@ -11,6 +11,7 @@ import {
   makeNamespace,
   operatorNamespace,
   reconciles,
+  rootSql,
   runs,
   secret,
   statesOf,
@@ -272,6 +273,5 @@ async function apiPods(): Promise<(string | undefined)[]> {
 }
 
 async function databases(sql = 'SHOW DATABASES'): Promise<string[]> {
-  const client = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--batch', '--skip-column-names', '-e', sql];
-  return (await kubectl(['exec', '-n', cloud, 'mariadb-0', '--', ...client])).trim().split('\n');
+  return (await rootSql(cloud, 'mariadb-0', sql)).trim().split('\n');
 }

@@ -16,6 +16,11 @@ export async function installOperator(): Promise<void> {
   await leader();
 }
 
+/** Unless there is one. */
+export async function ensureOperator(): Promise<void> {
+  if ((await get(operatorNamespace, 'deployment', 'openstack-operator')) === undefined) await installOperator();
+}
+
 /** Whatever is there of ours: resources, operator, kinds, and the key. */
 export async function uninstall(): Promise<void> {
   if ((await get(operatorNamespace, 'deployment', 'openstack-operator')) !== undefined)
@@ -111,13 +116,13 @@ export async function crash(pod: string): Promise<void> {
   await kill(pod);
 }
 
-/** The container that runs in a Pod of one. */
-export async function containerOf(namespace: string, pod: string): Promise<string | undefined> {
+/** The container that runs in a Pod: the one of this name, or the first. */
+export async function containerOf(namespace: string, pod: string, name?: string): Promise<string | undefined> {
   const live = await get(namespace, 'pod', pod);
   const { containerStatuses = [] } = (live?.['status'] ?? {}) as {
-    containerStatuses?: { state: { running?: object }; containerID?: string }[];
+    containerStatuses?: { name: string; state: { running?: object }; containerID?: string }[];
   };
-  const [status] = containerStatuses;
+  const status = containerStatuses.find((one) => name === undefined || one.name === name);
   return status?.state.running === undefined ? undefined : status.containerID?.replace('containerd://', '');
 }
 
@@ -133,6 +138,12 @@ export function tagImage(image: string, name: string): void {
 
 export function untagImage(name: string): void {
   ctr('images', 'remove', name);
+}
+
+/** What a MariaDB answers to its root. */
+export function rootSql(namespace: string, pod: string, statements: string): Promise<string> {
+  const mariadb = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--batch', '--skip-column-names'];
+  return kubectl(['exec', '-i', '-n', namespace, pod, '--', ...mariadb], statements);
 }
 
 /** What the node's containerd says. */

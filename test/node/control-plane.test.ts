@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { releasesAfter, standardRelease } from '../../src/machines/parts/data/releases.ts';
 import { plugin } from '../support/plugin.ts';
 import { shareOf, tellShare } from '../support/share.ts';
 import { condition, containerOf, crash, installOperator, leader, makeNamespace, runs } from './cloud.ts';
@@ -19,6 +20,8 @@ import {
   name,
   restarts,
   timeTable,
+  verified,
+  verify,
 } from './whole-cloud.ts';
 
 /** One story on one real node: each test begins where the one before it ended. */
@@ -307,6 +310,25 @@ describe('A whole cloud on a real node', () => {
       what: 'fernet-keys',
       change: () => rotate('keystone', 'keystone', 'fernet-keys', 'keystone-fernet-keys'),
     });
+  });
+
+  it('goes to the next release with all that is in it, and is verified there as a user would', async () => {
+    const [next = ''] = releasesAfter(standardRelease);
+    const services = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
+    await disturb({
+      what: `from ${standardRelease} to ${next}`,
+      change: async () => {
+        await kubectl(['patch', '-n', cloud, controlPlane, '--type=merge', '-p', `{"spec":{"release":"${next}"}}`]);
+        await until('Nova to be told', 900, async () => {
+          const { release } = ((await get(cloud, 'nova', `${name}-nova`))?.['spec'] ?? {}) as { release?: string };
+          return release === next;
+        });
+      },
+      mayFail: asked,
+      reruns: [...services.map((service) => `${service}-db-sync`), 'nova-online-migrations'],
+      seconds: 400,
+    });
+    expect(await verify()).toEqual(verified);
   });
 
   it('has the cells, the computes and the server that it had', async () => {

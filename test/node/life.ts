@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
-import { containerOf, endContainer, runs } from './cloud.ts';
+import { containerOf, endContainer, rootSql, runs } from './cloud.ts';
 import { get, kubectl, list, until, within } from './kubectl.ts';
 import { answering, asked, outages, replies, type Asked } from './requests.ts';
 import { unsettled } from './settled.ts';
-import { cloud, name } from './whole-cloud.ts';
+import { cloud, lines, name } from './whole-cloud.ts';
 
 /** How long after all is Ready again a request may still fail: addresses reach kube-proxy, and clients ask again. */
 const allowance = 5;
@@ -65,9 +65,12 @@ export async function disturb({ what, change, mayFail = [], reruns = [], seconds
   await change();
   for (const job of reruns.map((each) => `${name}-${each}`)) await rerun(job, before.jobs[job]);
   const ready = await readyAgain(seconds);
-  await answering(cloud, ready, 60);
-  const found = outages(await replies(cloud, start));
-  rows.push(row(what, start, ready, found));
+  await answering(cloud, ready, 180);
+  const said = await replies(cloud, start);
+  const found = outages(said);
+  rows.push(
+    `${row(what, start, ready, found)}; slowest answer ${Math.max(...said.map(({ took }) => took / 1000)).toFixed(1)} s`,
+  );
   console.log(rows.at(-1));
   const outside = [...found].filter(
     ([service, { last }]) => !mayFail.includes(service) || last > ready + allowance * 1000,
@@ -91,8 +94,7 @@ export async function standing(): Promise<Standing> {
 
 /** What the root of the database is told, by one of its servers. */
 export function sql(statements: string, member = 0): Promise<string> {
-  const mariadb = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--batch', '--skip-column-names'];
-  return kubectl(['exec', '-i', '-n', cloud, `${name}-mariadb-${member}`, '--', ...mariadb], statements);
+  return rootSql(cloud, `${name}-mariadb-${member}`, statements);
 }
 
 /** What has to be there for good. */
@@ -104,6 +106,15 @@ SELECT uuid, name FROM ${name}_nova__nova_api.cell_mappings ORDER BY id;
 SELECT cell_id, host FROM ${name}_nova__nova_api.host_mappings ORDER BY id;
 SELECT uuid, host FROM ${name}_nova__nova.compute_nodes WHERE deleted = 0 ORDER BY id;
 `;
+
+/** Makes an image of a MiB, unless there is one. */
+export async function makeImage(): Promise<void> {
+  if ((await sql(`SELECT id FROM ${name}_glance__glance.images WHERE status = 'active'`)) !== '') return;
+  await lines(
+    `cd /tmp; head -c 1048576 /dev/urandom >picture
+     openstack image create --disk-format raw --container-format bare --file picture picture -f value -c status`,
+  );
+}
 
 /** Asks for another of what a service has generated: `keystone`, `db-password`. */
 export async function rotate(type: string, service: string, what: string, secret: string): Promise<void> {
@@ -134,11 +145,11 @@ export async function podsOf(...components: string[]): Promise<string[]> {
 }
 
 /** Ends what runs in a Pod of the cloud; the kubelet starts it again in the same Pod. */
-export async function crashPod(pod: string): Promise<void> {
-  const id = await containerOf(cloud, pod);
-  endContainer(id ?? '');
+export async function crashPod(pod: string, container?: string, end = endContainer): Promise<void> {
+  const id = await until(`a container in Pod/${pod}`, 60, () => containerOf(cloud, pod, container));
+  end(id);
   await until(`another container in Pod/${pod}`, 60, async () => {
-    const now = await containerOf(cloud, pod);
+    const now = await containerOf(cloud, pod, container);
     return now !== undefined && now !== id;
   });
 }

@@ -2,6 +2,7 @@
 
 Writes one JSON line for each answer: when it was asked, how long it took, which service, whether it was right.
 It has a user of its own, whose password nobody else knows; no rotation of the cloud concerns it.
+The first argument says how many seconds it waits for an answer. With `writes` besides it makes networks and servers, too.
 """
 import hashlib
 import json
@@ -14,11 +15,16 @@ import time
 import requests
 
 IDENTITY = os.environ["OS_AUTH_URL"]
-PATIENCE = (3, 10)  # seconds to a connection, and to an answer
+# Seconds to a connection, and to an answer; by TLS already the first is made by a server that may be busy.
+PATIENCE = (int(sys.argv[1]) if "AUTHORITY" in os.environ else 3, int(sys.argv[1]))
 NAME = "requests"
 PASSWORD = secrets.token_urlsafe(24)
 
 session = {"timeout": (10, 60)}  # besides, the token in use and its catalog
+if "AUTHORITY" in os.environ:
+    with open("/tmp/authority.crt", "w") as file:
+        file.write(os.environ["AUTHORITY"])
+    os.environ["REQUESTS_CA_BUNDLE"] = file.name
 said = threading.Lock()
 
 
@@ -35,9 +41,14 @@ def call(method, url, expected, token=None, **more):
         return answer
 
 
+def identity():
+    """Where the catalog has it, which may be another place than at first."""
+    return session["urls"]["identity"] if "urls" in session else IDENTITY
+
+
 def log_in(user, password):
     domain = {"name": "Default"}
-    answer = call("POST", f"{IDENTITY}/auth/tokens", [201], json={"auth": {
+    answer = call("POST", f"{identity()}/auth/tokens", [201], json={"auth": {
         "identity": {"methods": ["password"], "password": {"user": {"name": user, "domain": domain, "password": password}}},
         "scope": {"project": {"name": "admin", "domain": domain}},
     }})
@@ -65,7 +76,7 @@ def login():
 
 def validation():
     """The first token of all, by a new one."""
-    call("GET", f"{IDENTITY}/auth/tokens", [200], session["token"], headers={"X-Subject-Token": session["first"]})
+    call("GET", f"{identity()}/auth/tokens", [200], session["token"], headers={"X-Subject-Token": session["first"]})
 
 
 def listing(service, path, key):
@@ -88,6 +99,40 @@ def image_bytes():
         raise Wrong("other bytes")
 
 
+made = []  # IDs of networks whose making was answered, and that are to be there
+
+
+def network():
+    """Makes one, of which the last twenty stay: whatever was answered has to be there ever after."""
+    url = session["urls"]["network"] + "/v2.0/networks"
+    made.append(call("POST", url, [201], session["token"], json={"network": {"name": NAME}}).json()["network"]["id"])
+    there = {each["id"] for each in call("GET", f"{url}?name={NAME}&fields=id", [200], session["token"]).json()["networks"]}
+    if not there.issuperset(made):
+        lost = [each for each in made if each not in there]
+        made[:] = [each for each in made if each in there]
+        raise Wrong(f"{len(lost)} networks that were made are gone")
+    del made[:-20]
+    for old in there.difference(made):
+        call("DELETE", f"{url}/{old}", [204, 404], session["token"])
+
+
+def server():
+    """Makes one and waits until it runs, for which the parts of Nova have to call each other."""
+    if "image" not in session:
+        return
+    url, token = session["urls"]["compute"] + "/servers", session["token"]
+    for old in call("GET", f"{url}?name={NAME}", [200], token).json()["servers"]:
+        call("DELETE", f"{url}/{old['id']}", [204, 404], token)
+    wanted = {"name": NAME, "imageRef": session["image"], "flavorRef": NAME, "networks": "none"}
+    version = {"X-OpenStack-Nova-API-Version": "2.37"}
+    mine = call("POST", url, [202], token, headers=version, json={"server": wanted}).json()["server"]["id"]
+    end = time.time() + 60
+    while (status := call("GET", f"{url}/{mine}", [200], token).json()["server"]["status"]) != "ACTIVE":
+        if status == "ERROR" or time.time() > end:
+            raise Wrong(f"a server is {status}")
+        time.sleep(0.5)
+
+
 def again_and_again(service, every, ask):
     while True:
         at = time.time()
@@ -105,7 +150,15 @@ def again_and_again(service, every, ask):
 
 
 make_user()
-login()
+while True:
+    # A token of the second in which a password was changed goes with those before it.
+    login()
+    try:
+        validation()
+        break
+    except Wrong:
+        del session["first"]
+        time.sleep(0.5)
 session["timeout"] = PATIENCE
 asked = [
     ("login", 5, login),
@@ -116,6 +169,10 @@ asked = [
     ("neutron", 0.5, listing("network", "/v2.0/networks", "networks")),
     ("nova", 0.5, listing("compute", "/servers", "servers")),
 ]
+if "writes" in sys.argv:
+    flavor = {"id": NAME, "name": NAME, "vcpus": 1, "ram": 64, "disk": 0}
+    call("POST", session["urls"]["compute"] + "/flavors", [200, 409], session["token"], json={"flavor": flavor})
+    asked += [("network", 1, network), ("server", 5, server)]
 threads = [threading.Thread(target=again_and_again, args=each, daemon=True) for each in asked]
 for thread in threads:
     thread.start()

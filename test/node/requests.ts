@@ -1,10 +1,13 @@
 import { readFileSync } from 'node:fs';
+import type { V1PodSpec } from '@kubernetes/client-node';
 import { apply, get, kubectl, until } from './kubectl.ts';
 import { client } from './openstack.ts';
 
 /** What `requests.py` asks. */
 export const asked = ['login', 'keystone', 'glance', 'image bytes', 'placement', 'neutron', 'nova'] as const;
-export type Asked = (typeof asked)[number];
+/** What it makes besides, where it is told to. */
+export const written = ['network', 'server'] as const;
+export type Asked = (typeof asked | typeof written)[number];
 
 interface Reply {
   /** Milliseconds, as of `Date.now()`. */
@@ -30,13 +33,37 @@ export interface Outage {
 const pod = 'requests';
 const program = readFileSync(new URL('requests.py', import.meta.url), 'utf8');
 
-/** Requests that go on until the Pod is taken away, on this node if one is named. One that runs already stays. */
-export async function startRequests(namespace: string, keystone: string, nodeName?: string): Promise<void> {
+/**
+ * Requests that go on until the Pod is taken away; on this node, and writes too, if so asked. One that runs already stays.
+ * `patience` is how many seconds an answer may take: a busy machine is slow, which is no outage. `authority`: whom it trusts.
+ */
+export async function startRequests(
+  namespace: string,
+  keystone: string,
+  {
+    nodeName,
+    writes = false,
+    patience = 60,
+    authority,
+  }: {
+    readonly nodeName?: string;
+    readonly writes?: boolean;
+    readonly patience?: number;
+    readonly authority?: string;
+  } = {},
+): Promise<void> {
   const there = (await get(namespace, 'pod', pod))?.['status'] as { phase?: string } | undefined;
   if (there?.phase !== 'Running') {
     await stopRequests(namespace);
-    const made = client(namespace, pod, ['/var/lib/kolla/venv/bin/python3', '-c', program], { keystone });
-    await apply({ ...made, spec: { ...(made['spec'] as object), ...(nodeName === undefined ? {} : { nodeName }) } });
+    const made = client(
+      namespace,
+      pod,
+      ['/var/lib/kolla/venv/bin/python3', '-c', program, String(patience), ...(writes ? ['writes'] : [])],
+      { keystone },
+    );
+    const spec = made['spec'] as V1PodSpec;
+    if (authority !== undefined) spec.containers[0]?.env?.push({ name: 'AUTHORITY', value: authority });
+    await apply({ ...made, spec: { ...spec, ...(nodeName === undefined ? {} : { nodeName }) } });
   }
   await answering(namespace, Date.now(), 180);
 }
@@ -78,12 +105,12 @@ export async function replies(namespace: string, since: number): Promise<Reply[]
     .filter(({ at }) => at >= since);
 }
 
-/** Of each that failed at all. */
-export function outages(said: readonly Reply[]): Map<Asked, Outage> {
+/** Of each that failed at all, of what failed between these times. */
+export function outages(said: readonly Reply[], from = 0, to = Infinity): Map<Asked, Outage> {
   const found = new Map<Asked, Outage>();
-  for (const service of asked) {
+  for (const service of [...asked, ...written]) {
     const own = said.filter((reply) => reply.service === service).toSorted((a, b) => a.at - b.at);
-    const failed = own.filter(({ ok }) => !ok);
+    const failed = own.filter(({ ok, at, took }) => !ok && at + took >= from && at + took < to);
     const [first] = failed;
     if (first === undefined) continue;
     found.set(service, {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { condition, installOperator, makeNamespace, tagImage, untagImage } from './cloud.ts';
+import { condition, installOperator, makeNamespace, rootSql, tagImage, untagImage } from './cloud.ts';
 import { dump } from './dump.ts';
 import { apply, get, kubectl, list, until, within } from './kubectl.ts';
 import { ask, keystoneImage, token } from './openstack.ts';
@@ -126,10 +126,7 @@ async function holdDatabase(): Promise<() => Promise<void>> {
   };
 }
 
-function root(statements: string): Promise<string> {
-  const client = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--batch', '--skip-column-names'];
-  return kubectl(['exec', '-n', cloud, 'mariadb-0', '--', ...client, '--execute', statements]);
-}
+const root = (statements: string): Promise<string> => rootSql(cloud, 'mariadb-0', statements);
 
 async function createJob(): Promise<string | undefined> {
   return (await get(cloud, 'job', 'keystone-db-create'))?.metadata.uid;

@@ -1,6 +1,7 @@
 import type { KubeObject } from '../../src/kube/object.ts';
+import { plugin } from '../support/plugin.ts';
 import { statesOf } from './cloud.ts';
-import { apply, get, kubectl, list } from './kubectl.ts';
+import { apply, cluster, get, kubectl, list } from './kubectl.ts';
 import { ask, runPod, type Answer } from './openstack.ts';
 
 /** The namespace of the cloud, and the name of its control plane. */
@@ -57,6 +58,16 @@ export async function lines(script: string): Promise<string[]> {
   const { ok, text } = await ask(cloud, script, { keystone: `${name}-keystone` });
   if (!ok) throw new Error(`a script of the client failed: ${text}`);
   return text.trim().split('\n');
+}
+
+/** How each step of `kubectl openstack verify` has to end. */
+export const verified = ['token', 'image', 'network', 'server', 'clean'].map((step) => `${step} ok`);
+
+/** How each has ended in a cloud. */
+export async function verify(namespace = cloud): Promise<string[]> {
+  const said = await plugin(cluster().kubeconfig, 'verify', '-n', namespace);
+  console.log(said);
+  return [...said.matchAll(/^(\w+) +(ok|FAILED) /gm)].map(([, step, ends]) => `${step} ${ends}`);
 }
 
 /** What `nova-manage` says. */

@@ -56,8 +56,9 @@ describe('kstatus, by which Flux and others wait, says what is meant', () => {
       });
       // A Pod that is quick is there before anybody looks on its way.
       if (said['there is room']?.length === 1) said['there is room'].unshift('Degraded: InProgress');
-      // With the last step it is Ready at once; and a new cloud has no networks that would have to be put back.
-      const rests = stepNames.slice(0, -1).filter((step) => kind !== 'Neutron' || step !== 'DBSynced');
+      // With the last step it is Ready at once; a new cloud has no networks that would have to be put back, nor a way in.
+      const passed = ['Neutron DBSynced', 'OpenStackControlPlane CoreServicesReady'];
+      const rests = stepNames.slice(0, -1).filter((step) => !passed.includes(`${kind} ${step}`));
       expect(said).toEqual(verdictsOn(['Pending', ...rests]));
     },
   );

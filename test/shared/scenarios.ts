@@ -37,6 +37,7 @@ export function scenarios(name: string, open: () => Promise<Bench & { end(): voi
           'keystone-fernet-keys',
           'mariadb-config',
           'mariadb-root-password',
+          'mariadb-tls',
         ]);
         expect(await names('Service')).toEqual(['keystone-api', 'mariadb', 'memcached']);
         expect(await names('Deployment')).toEqual(['keystone-api', 'memcached']);

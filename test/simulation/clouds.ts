@@ -92,6 +92,25 @@ const child = (stage: Stage, kind: string, name: string): KubeObject | undefined
 const special: readonly Workload[] = [
   whole('bring-up', { story: risen }),
   asked('upgrade', { keystone: { image: 'quay.io/openstack.kolla/keystone:2026.1-newer' } }),
+  asked('another release', { release: '2026.2' }),
+  whole('another release, and back', {
+    // Which services had got there, and which schemas, is up to the weather.
+    free: /cloud-(keystone|glance|placement|neutron|nova)/,
+    before: risen,
+    story: async (stage) => {
+      await stage.patch(controlPlane, 'cloud', { spec: { release: '2026.2' } });
+      await stage.until(
+        'Placement is to be of it',
+        () => at(child(stage, 'Placement', 'placement'), 'spec', 'release') === '2026.2',
+      );
+      await stage.patch(controlPlane, 'cloud', { spec: { release: '2026.1' } });
+      await stage.until(
+        'Keystone is back',
+        () => at(child(stage, 'Keystone', 'keystone'), 'spec', 'release') === '2026.1',
+      );
+      await stage.ready(cloud);
+    },
+  }),
   asked('change', { memcached: { resources: { limits: { memory: '1Gi' } } }, placement: { replicas: 2 } }),
   asked('computes', { nova: { virtType: 'fake', computeReplicas: 2 } }),
   whole('networks', {

@@ -7,6 +7,7 @@ import { members } from './invariants/members.ts';
 import { outsiders } from './invariants/outsiders.ts';
 import { ownership } from './invariants/ownership.ts';
 import { ordered } from './invariants/phases.ts';
+import { releases } from './invariants/releases.ts';
 import { rollouts } from './invariants/rollouts.ts';
 import { status } from './invariants/status.ts';
 import { taint } from './invariants/taint.ts';
@@ -33,6 +34,7 @@ import type { Check, Truth } from './truth.ts';
  * | I15 | effects    | when Ready is said, what the Jobs that began have left is what is wanted, and none may still do anything
  * | I16 | outsiders  | what somebody else has made is neither used nor touched, unless a resource is told to adopt it
  * | I17 | members    | of a cluster one member at a time is taken away, and only while all others answer; it grows out of one that belongs to it
+ * | I18 | releases   | a service of a control plane goes to another release after those before it, one at a time
  *
  * Liveness (L1, L3, L5), end state and counts are the oracle's.
  */
@@ -48,6 +50,7 @@ export function invariants(truth: Truth, log: readonly string[]) {
     members(truth),
     deletion(truth),
     ordered(truth),
+    releases(truth),
     status(truth),
     leadership(truth),
     counted,

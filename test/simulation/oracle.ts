@@ -83,6 +83,8 @@ function textOf(api: SandboxApi, object: KubeObject, secrets: ReadonlyMap<string
       .replaceAll(/"openstack\.k8s\.io\/asked-again":"<time>",?/g, '')
       .replaceAll(/pvc-[0-9a-f-]{36}/g, '<volume>')
       .replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, (uid) => nameOfUid(api, uid))
+      // The Job that made a database may have been followed by another one since.
+      .replaceAll(/(db-create|dataID)(\W+)<uid of (Job\/[^>]*-db-create|one that is gone)>/g, '$1$2<uid of its Job>')
       .replaceAll(/\b10(\.\d{1,3}){3}\b/g, (address) => nameOfAddress(api, address))
   );
 }

@@ -34,6 +34,23 @@ export const plantedInClouds: readonly Bug[] = [
     ),
   },
   {
+    name: 'all services of a control plane go to another release at once',
+    in: /^control plane another release/,
+    defect: scoped(services, (scope) => ({
+      ...scope,
+      lookup: {
+        ...scope.lookup,
+        get: ((type, ref) => {
+          const found = scope.lookup.get(type, ref);
+          const { release } = scope.cr.spec as { release?: string };
+          return release === undefined || type.group !== GROUP || found === undefined
+            ? found
+            : { ...found, spec: { ...(found['spec'] as object), release } };
+        }) as typeof scope.lookup.get,
+      },
+    })),
+  },
+  {
     name: 'the control plane is let go when its services were asked to go',
     in: /^control plane deletion/,
     defect: sending((client) => ({

@@ -41,8 +41,7 @@ export const plantedInMembers: readonly Bug[] = [
   { name: 'two members leave at once', in: /shrinking$/, defect: counting((now, before) => (now < before ? 1 : now)) },
   {
     name: 'a member is taken away before it has left',
-    // A database of OVN whose last member cannot begin again is made smaller without its leave: not mended yet.
-    in: /^rabbitmq shrinking$/,
+    in: /^(rabbitmq|ovnnetwork) shrinking$/,
     defect: seeing((pod) => (pod.metadata.name.endsWith('-2') ? answering(pod, false) : pod)),
   },
   {

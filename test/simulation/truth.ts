@@ -116,6 +116,12 @@ export function releaseOf(image: string): string {
   return image.replace(/(^|\/)(nova|ovn)-[a-z-]+(?=[:@]|$)/, '$1$2-*');
 }
 
+/** Whether what an image runs does its work on data that this other one has made: its own, and by hand those of a release after it. */
+export function worksOn(image: string, maker: string): boolean {
+  const [own, others] = [image, maker].map((each) => /:(\d{4}\.\d)-/.exec(each)?.[1]);
+  return releaseOf(image) === releaseOf(maker) || (own === '2026.1' && others === '2026.2');
+}
+
 /** The value of a variable of the environment of a Job. */
 export function variableOf(job: KubeObject, name: string): string | undefined {
   const containers = at(job, 'spec', 'template', 'spec', 'containers') as {

@@ -23,6 +23,7 @@ export function cliFor(
     ask: () => Promise.resolve(false),
     answers: () => Promise.resolve(true),
     clock,
+    isTerminal: false,
     print,
     complain: print,
     ...more,

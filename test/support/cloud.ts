@@ -9,6 +9,7 @@ import { GROUP, VERSION } from '../../src/machines/engine/resource.ts';
 import { defaultSettings } from '../../src/machines/engine/settings.ts';
 import { kinds as allKinds } from '../../src/machines/index.ts';
 import { createOperator, type Operator, type OperatorOptions } from '../../src/runtime/operator.ts';
+import { keyFor } from '../../src/sandbox/api/identity.ts';
 import { seeded } from '../../src/sandbox/test-world.ts';
 import { startWorld, type World, type WorldOptions } from '../../src/sandbox/world.ts';
 
@@ -79,7 +80,7 @@ export async function testCloud(
 }
 
 function peek(world: World, type: ResourceType, name: string): KubeObject | undefined {
-  return world.api.find(type, type.namespaced ? { namespace, name } : { name });
+  return world.api.store.get(type, keyFor(type, type.namespaced ? { namespace, name } : { name }));
 }
 
 export function isReady(cr: KubeObject | undefined): boolean {

@@ -17,7 +17,7 @@ export const configFiles: Readonly<Record<string, string>> = Object.fromEntries(
   }),
 );
 
-/** Where the options of the libraries may stand; one file is asked for all. */
+/** Where options may stand that all services read, by libraries that they share. */
 export const shared = 'every file';
 
 const words: Readonly<Record<string, string>> = {
@@ -57,8 +57,11 @@ export function optionsIn(list: string): Option[] {
     });
 }
 
-function verdictsOn(of: string, options: readonly Option[]): string[] {
-  const file = of === shared ? 'placement.conf' : of;
+function verdictsOn(file: string, options: readonly Option[]): string[] {
+  if (file === shared) {
+    const inEach = Object.keys(configFiles).map((one) => verdictsOn(one, options));
+    return options.map((_, index) => [...new Set(inEach.map((verdicts) => verdicts[index]))].join(' or '));
+  }
   const kind = configFiles[file] ?? '';
   const extraConfig = options.map(([, section, key]) => ({ file, section, key, value: 'some.thing' }));
   const verdicts = options.map(() => 'admitted');

@@ -55,6 +55,7 @@ export function scopeWith<Spec = object>(given: Partial<Given<Spec>> = {}): Scop
     lookup: {
       get: (type, ref) => objects.find((object) => object.kind === type.kind && object.metadata.name === ref.name),
       isUnread: (type, ref) => given.unread?.includes(`${type.kind}/${ref.name}`) === true,
+      isServed: () => true,
       refusal: (uid) => given.refusals?.[uid],
       labelled: (type) => objects.filter((object) => object.kind === type.kind),
       pods: (_, labels) =>
@@ -72,6 +73,7 @@ export function scopeWith<Spec = object>(given: Partial<Given<Spec>> = {}): Scop
       const value = annotations[Annotation[annotation]];
       return value === undefined || record.handled[annotation] === value ? undefined : value;
     },
+    reached: { kinds: [] },
     uses: () => true,
     resource: () => undefined,
     peer: (use) => ({ kind: 'MariaDB', name: 'mariadb', object: peers[use] }),

@@ -109,44 +109,8 @@ const service: readonly Row[] = [
   ),
 ];
 
-/** Three phases. */
-const phases: readonly Row[] = [
-  { at: 'Pending', upTo: '', rests: 'Pending' },
-  { at: 'Pending', upTo: '', but: ['InfrastructureReady', 'working'], rests: 'Pending' },
-  // What is done out of turn counts when its turn comes.
-  { at: 'Pending', upTo: '', but: ['IdentityReady', 'done'], rests: 'Pending' },
-  { at: 'Pending', upTo: 'InfrastructureReady', rests: 'InfrastructureReady' },
-  { at: 'Pending', upTo: 'CoreServicesReady', rests: 'Ready' },
-  { at: 'InfrastructureReady', upTo: 'InfrastructureReady', rests: 'InfrastructureReady' },
-  {
-    at: 'InfrastructureReady',
-    upTo: 'InfrastructureReady',
-    but: ['IdentityReady', 'failed'],
-    rests: 'InfrastructureReady',
-  },
-  { at: 'InfrastructureReady', upTo: 'IdentityReady', rests: 'IdentityReady' },
-  ...lost('InfrastructureReady', 'InfrastructureReady', { InfrastructureReady: 'Pending' }),
-  { at: 'IdentityReady', upTo: 'IdentityReady', rests: 'IdentityReady' },
-  { at: 'IdentityReady', upTo: 'IdentityReady', but: ['CoreServicesReady', 'blocked'], rests: 'IdentityReady' },
-  { at: 'IdentityReady', upTo: 'CoreServicesReady', rests: 'Ready' },
-  ...lost('IdentityReady', 'IdentityReady', { InfrastructureReady: 'Pending', IdentityReady: 'InfrastructureReady' }),
-  { at: 'CoreServicesReady', upTo: 'CoreServicesReady', rests: 'Ready' },
-  ...lost('CoreServicesReady', 'CoreServicesReady', {
-    InfrastructureReady: 'Pending',
-    IdentityReady: 'InfrastructureReady',
-    CoreServicesReady: 'IdentityReady',
-  }),
-  { at: 'Ready', upTo: 'CoreServicesReady', rests: 'Ready' },
-  ...lost('Ready', 'CoreServicesReady', {
-    InfrastructureReady: 'Pending',
-    IdentityReady: 'InfrastructureReady',
-    CoreServicesReady: 'IdentityReady',
-  }),
-  ...lifecycleRows(
-    ['Pending', 'InfrastructureReady', 'IdentityReady', 'CoreServicesReady', 'Ready'],
-    'CoreServicesReady',
-  ),
-];
+/** Three phases, and the way in. */
+const phases = inOrder('InfrastructureReady', 'IdentityReady', 'CoreServicesReady', 'PublicEndpointsOpen');
 
 /** A service with a cell, and computes that come last. */
 const withComputes: readonly Row[] = [
@@ -261,7 +225,7 @@ const byHand: Readonly<Record<string, readonly Row[]>> = {
     'NodesReady',
   ),
   'SecretsReady DBCreated DBSynced CellReady Deployed Bootstrapped ComputesReady': withComputes,
-  'InfrastructureReady IdentityReady CoreServicesReady': phases,
+  'InfrastructureReady IdentityReady CoreServicesReady PublicEndpointsOpen': phases,
 };
 
 export const tables: Readonly<Record<string, readonly Row[]>> = Object.fromEntries(

@@ -17,13 +17,12 @@ export function pythonOf(release: string): string {
     .trim();
 }
 
-/** What options.py says of a package, or with `--but` of all others. */
-export async function optionsOf(release: string, ...asked: readonly string[]): Promise<Listed> {
-  const program = [pythonOf(release), new URL('options.py', import.meta.url).pathname, ...asked];
+/** What options.py says of the package of a service. */
+export async function optionsOf(release: string, service: string): Promise<Listed> {
+  const program = [pythonOf(release), new URL('options.py', import.meta.url).pathname, service];
   const { code, stdout, stderr } = await run(program);
-  if (code !== 0) throw new Error(`options.py ${asked.join(' ')} of ${release} ended with ${code}: ${stderr}`);
+  if (code !== 0) throw new Error(`options.py ${service} of ${release} ended with ${code}: ${stderr}`);
   const found = JSON.parse(stdout) as Listed;
-  if (found.length === 0)
-    throw new Error(`${release} has no options of ${asked.join(' ')}: is its package in the list?`);
+  if (found.length === 0) throw new Error(`${release} has no options of ${service}: is its package in the list?`);
   return found;
 }

@@ -1,21 +1,32 @@
-"""The options of one package, as it tells them itself; `--but` several: of all others, which are libraries."""
+"""The options that a service reads, as its package and all that it needs tell them themselves."""
 import json
 import re
 import sys
-from importlib.metadata import entry_points
-
-first, *others = sys.argv[1:]
-shared = first == "--but"
+from contextlib import suppress
+from importlib.metadata import PackageNotFoundError, entry_points, requires
 
 
-def is_asked(package):
-    return package not in others if shared else package == first
+def name_of(requirement):
+    return re.sub(r"[-_.]+", "-", re.match(r"[\w.-]+", requirement)[0]).lower()
+
+
+def needed(package, found):
+    """With what it asks for on some condition: an image may have it."""
+    if package not in found:
+        found.add(package)
+        with suppress(PackageNotFoundError):
+            for requirement in requires(package) or []:
+                needed(name_of(requirement), found)
+    return found
+
+
+packages = needed(sys.argv[1], set())
 
 
 def listed():
     for entry in sorted(entry_points(group="oslo.config.opts"), key=lambda entry: entry.name):
         # Those of the clients are for their own tests.
-        if ".tests." in entry.name or entry.name == "manilaclient.config" or not is_asked(entry.dist.name):
+        if ".tests." in entry.name or entry.name == "manilaclient.config" or name_of(entry.dist.name) not in packages:
             continue
         try:
             groups = entry.load()()
@@ -46,7 +57,7 @@ def made_of(section, option):
 
 
 found = {}
-for section, option in [*listed(), *(logins() if shared else [])]:
+for section, option in [*listed(), *logins()]:
     # A name of the past is read, too.
     past = [(old.group or section, (old.name or option.name).replace("-", "_")) for old in option.deprecated_opts]
     for place in [(section, option.dest), *past]:

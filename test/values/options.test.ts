@@ -1,28 +1,26 @@
 import { beforeAll, expect, it } from 'vitest';
 import { releases } from '../../src/machines/parts/data/releases.ts';
-import { manifold } from '../../src/machines/parts/openstack/refused-options.ts';
-import { configFiles, listOf, optionsIn, shared, type Option } from '../support/options.ts';
+import { manifold, namesIn } from '../../src/machines/parts/openstack/refused-options.ts';
+import { configFiles, listOf, shared, type Option } from '../support/options.ts';
 import { type Listed, optionsOf, type Place } from './listed.ts';
 
 const packageOf = (kind: string): string => (kind === 'Placement' ? 'openstack-placement' : kind.toLowerCase());
 const listed = new Map<string, Listed>();
 
 beforeAll(async () => {
-  const asked = [
-    ...Object.entries(configFiles).map(([file, kind]) => [file, [packageOf(kind)]] as const),
-    [shared, ['--but', ...Object.values(configFiles).map(packageOf)]] as const,
-  ];
   for (const release of Object.keys(releases))
-    for (const [file, args] of asked)
-      listed.set(file, together(listed.get(file) ?? [], await optionsOf(release, ...args)));
+    for (const [file, kind] of Object.entries(configFiles))
+      listed.set(file, together(listed.get(file) ?? [], await optionsOf(release, packageOf(kind))));
 }, 1_200_000);
 
 it('the list of options is that of the packages, and of what becomes of each in extraConfig', async () => {
-  const inEach = new Set(listed.get(shared)?.map(([section, key]) => `${section}/${key}`));
-  const options = [...listed].flatMap(([file, all]) =>
-    all
-      .filter(([section, key]) => file === shared || !inEach.has(`${section}/${key}`))
-      .map(([section, key]): Option => [file, section, key]),
+  const places = [...listed.values()].map((all) => new Set(all.map(placeOf)));
+  const options = [...listed].flatMap(([file, all], index) =>
+    all.flatMap((option): Option[] => {
+      const [section, key] = option;
+      if (!places.every((of) => of.has(placeOf(option)))) return [[file, section, key]];
+      return index === 0 ? [[shared, section, key]] : [];
+    }),
   );
   expect(options.length).toBeGreaterThan(2000);
   // A new release: `npm run test:values -- options -u`, and read what is new among the admitted.
@@ -38,14 +36,12 @@ it('nothing that a service itself calls secret is admitted', () => {
 });
 
 it('no default of what is refused is made of what is admitted, which would decide it after all', () => {
-  const known = (file: string) =>
-    new Set([file, shared].flatMap((of) => listed.get(of) ?? []).map(([s, k]) => `${s}/${k}`));
   const found = [...listed].flatMap(([file, all]) => {
-    const isKnown = known(file);
+    const known = new Set(all.map(placeOf));
     const refused = all.filter(([section, key, , , madeOf]) => madeOf.length > 0 && !isAdmitted(file, section, key));
     return refused.flatMap(([section, key, , , madeOf]) =>
       madeOf
-        .filter((of) => isKnown.has(of.join('/')) && isAdmitted(file, ...of))
+        .filter((of) => known.has(of.join('/')) && isAdmitted(file, ...of))
         .map((of) => `${file}: ${section}/${key} by ${of.join('/')}`),
     );
   });
@@ -53,16 +49,15 @@ it('no default of what is refused is made of what is admitted, which would decid
 });
 
 it('extraConfig takes several values for those options that the services read so', () => {
-  const places = [...listed].flatMap(([file, all]) =>
-    all.flatMap(([section, key, , isManifold]): Option[] => (isManifold ? [[file, section, key]] : [])),
-  );
-  const admitted = listOf(places)
-    .split('\n')
-    .filter((line) => line.includes(' admitted: '));
-  const found = new Set(optionsIn(admitted.join('\n')).map(([, section, key]) => nameIn(manifold, section, key)));
-  // Neutron lists what its service plugins read since 2026.1 at the earliest.
-  expect([...found.add('service_provider')].toSorted()).toEqual(manifold.toSorted());
+  for (const [file, all] of listed) {
+    const names = namesIn(file, manifold);
+    const admitted = all.filter(([section, key, , isManifold]) => isManifold && isAdmitted(file, section, key));
+    const found = new Set(admitted.map(([section, key]) => (names.includes(key) ? key : `${section}/${key}`)));
+    expect([...found].toSorted(), file).toEqual(names.toSorted());
+  }
 });
+
+const placeOf = ([section, key]: Listed[number]): string => `${section}/${key}`;
 
 /** Each option once, with all that any release says of it. */
 function together(some: Listed, more: Listed): Listed {
@@ -84,9 +79,4 @@ function together(some: Listed, more: Listed): Listed {
 
 function isAdmitted(file: string, ...[section, key]: Place): boolean {
   return listOf([[file, section, key]]).includes(' admitted: ');
-}
-
-/** As it stands in a list of names, some of which have their section. */
-function nameIn(names: readonly string[], section: string, key: string): string {
-  return names.includes(key) ? key : `${section}/${key}`;
 }

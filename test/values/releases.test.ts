@@ -63,14 +63,10 @@ describe.each(Object.entries(releases))('OpenStack %s', (name, release) => {
   });
 
   it('knows every option that is written, but for those that it lists nowhere', async () => {
-    const services = new Set(Object.values(readers));
     const known = new Map<string, Set<string>>();
-    for (const service of services) known.set(service, placesIn(await optionsOf(name, service)));
-    const shared = placesIn(await optionsOf(name, '--but', ...services));
+    for (const service of new Set(Object.values(readers))) known.set(service, placesIn(await optionsOf(name, service)));
     const unknown = found.written.flatMap(([service, places]) =>
-      places
-        .map((place) => place.join('/'))
-        .filter((place) => !shared.has(place) && known.get(service)?.has(place) !== true),
+      places.map((place) => place.join('/')).filter((place) => known.get(service)?.has(place) !== true),
     );
     expect([...new Set(unknown)].toSorted()).toEqual(unlisted.map(([place]) => place).toSorted());
   });

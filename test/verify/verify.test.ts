@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { condition, installOperator, makeNamespace, operatorNamespace } from '../node/cloud.ts';
+import { condition, ensureOperator, makeNamespace } from '../node/cloud.ts';
 import { cluster, get, kubectl, list, until } from '../node/kubectl.ts';
 import { applyControlPlane, cloud, controlPlane, lines, services } from '../node/whole-cloud.ts';
 import { startPlugin } from '../support/plugin.ts';
@@ -11,10 +11,13 @@ const told: string[] = [];
 
 const begin = () => startPlugin(cluster().kubeconfig, 'verify', '-n', cloud);
 
+const allSpeak = async (): Promise<boolean> =>
+  (await lines('openstack compute service list -f value -c State')).every((state) => state === 'up');
+
 /** One cloud; each test leaves it as it was. */
 describe('kubectl openstack verify', () => {
   beforeAll(async () => {
-    if ((await get(operatorNamespace, 'deployment', 'openstack-operator')) === undefined) await installOperator();
+    await ensureOperator();
     await makeNamespace(cloud);
     await applyControlPlane();
     await condition(cloud, controlPlane, 'Ready', 420);
@@ -49,6 +52,8 @@ describe('kubectl openstack verify', () => {
         expect(code).toBe(1);
       } finally {
         await mend();
+        // Nova takes a part that was away for dead until it speaks again, and the next fault would be that.
+        if (step === 'server') await until('every part of Nova to speak again', 90, allSpeak, 5_000);
       }
     });
   });

@@ -1,16 +1,7 @@
 import { defineConfig } from 'vitest/config';
+import node from '../node/vitest.config.ts';
 
 /** `kubectl openstack verify` on a cloud that is broken on purpose, in real Pods; `npm run test:verify`. */
 export default defineConfig({
-  test: {
-    include: ['test/verify/**/*.test.ts'],
-    globalSetup: ['test/node/setup.ts'],
-    environment: 'node',
-    reporters: ['verbose'],
-    disableConsoleIntercept: true,
-    fileParallelism: false,
-    testTimeout: 900_000,
-    hookTimeout: 1_800_000,
-    teardownTimeout: 120_000,
-  },
+  test: { ...node.test, include: ['test/verify/**/*.test.ts'], bail: 0, testTimeout: 900_000 },
 });

@@ -83,13 +83,13 @@ export function twiceIn(events: readonly StoreEvent[]): string[] {
 }
 
 /** What a resource knows of what it went through: it has to be read by whoever comes next, and carried on. */
-export function memoryOf(crs: readonly KubeObject[]): Record<string, Memory> {
+export function memoryOf(crs: readonly KubeObject[], { renews = false } = {}): Record<string, Memory> {
   return Object.fromEntries(
     crs.map((cr) => {
       const { since, history, record } = statusOf(cr).machine ?? {};
       const name = nameOf(cr);
       const kept = { uid: cr.metadata.uid, history, record: withoutDigests(record) };
-      return [name, { ...kept, since: neverRan.test(name) ? undefined : since }];
+      return [name, { ...kept, since: renews || neverRan.test(name) ? undefined : since }];
     }),
   );
 }

@@ -38,8 +38,10 @@ export async function bringUpKinds(cluster: Cluster, namespace: string): Promise
 interface Handover {
   /** The next is up before the other goes, as in the rollout of a Deployment; otherwise one goes, then the next comes. */
   readonly rolling?: boolean;
-  /** What the one before has made is rolled out again: only where the next is the last release. */
+  /** What the one before has made is rolled out again: where the next is the last release, or goes on with what both have made. */
   readonly rolls?: boolean;
+  /** What is rolled out is Ready anew: the last release does not tell. */
+  readonly renews?: boolean;
   /** Done while neither runs. */
   readonly between?: () => Promise<void>;
 }
@@ -74,12 +76,12 @@ export async function handOverUnnoticed(
   how: Handover = {},
 ): Promise<Operator> {
   const { now } = cluster;
-  const before = memoryOf(cluster.resources());
+  const before = memoryOf(cluster.resources(), how);
   const next = await handOver(cluster, from, to, how);
   const events = cluster.since(now);
   expect(harmIn(how.rolls === true ? withoutRollouts(events) : events)).toEqual([]);
   if (how.rolls === true) await cluster.allReady();
-  expect(memoryOf(cluster.resources())).toMatchObject(cluster.asStored(before));
+  expect(memoryOf(cluster.resources(), how)).toMatchObject(cluster.asStored(before));
   return next;
 }
 

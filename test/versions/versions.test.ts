@@ -91,7 +91,8 @@ it.concurrent.each([
       return legs.findLast(({ begun }) => begun <= at)?.version ?? [];
     });
     expect(makers.filter((maker) => maker !== old)).toEqual([]);
-    await handOverUnnoticed(cluster, operator, next, { rolls: next === old });
+    // What this version began to encrypt, and the one before it finished without, is encrypted again.
+    await handOverUnnoticed(cluster, operator, next, { rolls: true, renews: next === current });
   }),
 );
 

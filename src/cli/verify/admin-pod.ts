@@ -1,5 +1,7 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
+import { apiCertificateOf } from '../../machines/parts/data/encryption.ts';
 import { identityUrlOf, identityUser } from '../../machines/parts/openstack/identity.ts';
+import type { Secured } from '../../machines/parts/spec.ts';
 
 type Container = V1PodSpec['containers'][number];
 
@@ -9,19 +11,33 @@ interface Admin {
   readonly namespace: string;
   readonly region?: string;
   readonly password: { readonly secret: string; readonly key: string } | string;
+  /** As its spec says it. */
+  readonly tls?: Secured['tls'];
+}
+
+/** Who the user admin is, by the names that clients have for it. */
+export const admin = {
+  username: 'admin',
+  project_name: 'admin',
+  user_domain_name: 'Default',
+  project_domain_name: 'Default',
+};
+
+const trusted = '/etc/openstack';
+
+function authorityOf(keystone: string) {
+  return { secretName: apiCertificateOf({ name: keystone }), items: [{ key: 'ca.crt', path: 'ca.crt' }] };
 }
 
 /** What a Pod is that ends, is the user admin of a cloud, and may run where Pod Security `restricted` is enforced. */
 export function adminPod(
-  { keystone, namespace, region = 'RegionOne', password }: Admin,
+  { keystone, namespace, region = 'RegionOne', password, tls }: Admin,
   { env, ...program }: Pick<Container, 'name' | 'image' | 'command' | 'resources'> & { env: Record<string, string> },
 ): V1PodSpec {
   const settings = {
-    OS_AUTH_URL: `${identityUrlOf(keystone, namespace)}/v3`,
-    OS_USERNAME: 'admin',
-    OS_PROJECT_NAME: 'admin',
-    OS_USER_DOMAIN_NAME: 'Default',
-    OS_PROJECT_DOMAIN_NAME: 'Default',
+    OS_AUTH_URL: `${identityUrlOf({ name: keystone, namespace, tls })}/v3`,
+    ...(tls === undefined ? {} : { OS_CACERT: `${trusted}/ca.crt` }),
+    ...Object.fromEntries(Object.entries(admin).map(([name, value]) => [`OS_${name.toUpperCase()}`, value])),
     OS_REGION_NAME: region,
     OS_INTERFACE: 'internal',
     ...env,
@@ -51,9 +67,15 @@ export function adminPod(
           readOnlyRootFilesystem: true,
           capabilities: { drop: ['ALL'] },
         },
-        volumeMounts: [{ name: 'tmp', mountPath: '/tmp' }],
+        volumeMounts: [
+          { name: 'tmp', mountPath: '/tmp' },
+          ...(tls === undefined ? [] : [{ name: 'trusted', mountPath: trusted, readOnly: true }]),
+        ],
       },
     ],
-    volumes: [{ name: 'tmp', emptyDir: {} }],
+    volumes: [
+      { name: 'tmp', emptyDir: {} },
+      ...(tls === undefined ? [] : [{ name: 'trusted', secret: authorityOf(keystone) }]),
+    ],
   };
 }

@@ -13,9 +13,36 @@ failed = False
 made = {}
 
 
+under_way, ended = 0, False
+send = cloud.session.request
+
+
 def stop(number, frame):
+    global ended
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
-    sys.exit('it was ended')
+    ended = True
+    leave()
+
+
+def leave():
+    """Not before a request has its answer: what it makes would come after all was taken away."""
+    global ended
+    if ended and not under_way:
+        ended = False
+        sys.exit('it was ended')
+
+
+def request(*arguments, **named):
+    global under_way
+    under_way += 1
+    try:
+        return send(*arguments, **named)
+    finally:
+        under_way -= 1
+        leave()
+
+
+cloud.session.request = request
 
 
 def told(error, service=None):

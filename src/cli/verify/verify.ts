@@ -5,21 +5,16 @@ import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { plain } from '../../kube/plain.ts';
 import { sleep } from '../../kube/ports.ts';
 import { adminPasswordIn } from '../../machines/parts/openstack/identity.ts';
+import type { Secured } from '../../machines/parts/spec.ts';
 import { troubleIn } from '../../machines/parts/pods/pods.ts';
 import { bin } from '../../machines/parts/pods/program.ts';
 import { Misuse } from '../../misuse.ts';
 import { eventsAbout } from '../../runtime/loop/events.ts';
-import type { Cli } from '../cli.ts';
-import { pick, type Entry } from '../cloud.ts';
+import { pick, type CloudVerb, type Entry } from '../cloud.ts';
 import { adminPod } from './admin-pod.ts';
 import { verifyProgram } from './program.ts';
 
-interface Verify {
-  readonly cli: Cli;
-  readonly client: KubeClient;
-  /** All resources of the namespace. */
-  readonly all: readonly Entry[];
-  readonly words: readonly string[];
+interface Verify extends CloudVerb {
   /** By which kubectl finds the same cluster. */
   readonly where: readonly string[];
   readonly format: string;
@@ -145,7 +140,7 @@ function podOf(deployment: KubeObject): Api {
 /** Runs where Keystone's Pods may, by their image; also in a namespace that enforces Pod Security `restricted`. */
 function jobFor({ cr, summary }: Entry, all: readonly Entry[], api: Api, limitMs: number, over: number): KubeObject {
   const { namespace, name: keystone } = summary;
-  const spec = (cr['spec'] ?? {}) as { region?: string; adminPasswordSecretName?: string };
+  const spec = (cr['spec'] ?? {}) as { region?: string; adminPasswordSecretName?: string } & Secured;
   const { containers, imagePullSecrets, nodeSelector, tolerations } = api;
   const password = adminPasswordIn(keystone, spec);
   const wanted = {
@@ -172,6 +167,7 @@ function jobFor({ cr, summary }: Entry, all: readonly Entry[], api: Api, limitMs
               namespace,
               ...(spec.region === undefined ? {} : { region: spec.region }),
               password,
+              tls: spec.tls,
             },
             {
               name: 'verify',

@@ -10,6 +10,8 @@ export const Annotation = {
   acceptData: `${GROUP}/accept-data`,
   /** `true`: running Pods are replaced for what a new version of the operator gives them; otherwise that waits for the next rollout. */
   renew: `${GROUP}/renew`,
+  /** On a MariaDB: when all its databases were last copied (RFC 3339), by who copied them. */
+  backedUpAt: `${GROUP}/backed-up-at`,
   /** Objects that are to be taken over though nothing proves them ours: `Secret/a=<uid>,PersistentVolumeClaim/b=<uid>`. */
   adopt: `${GROUP}/adopt`,
   /** On such an object, by who may change it: the resource that may take it over, `MariaDB/mariadb`. */

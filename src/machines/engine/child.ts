@@ -201,7 +201,16 @@ export type Generator =
   | { readonly make: 'key'; readonly bytes: number }
   /** An Ed25519 private key in PEM. */
   | { readonly make: 'signing key' }
-  /** In PEM, for the signing key of that name, which stands before it and is behind the authority, too. */
-  | { readonly make: 'certificate'; readonly of: string; readonly as: 'authority' | 'member' }
+  /** In PEM, for the signing key of that name, which stands before it and is behind the authority, too; with names of the DNS. */
+  | {
+      readonly make: 'certificate';
+      readonly of: string;
+      readonly as: 'authority' | 'member';
+      readonly names?: readonly string[];
+      /** Another Secret, with the authority that has signed it. */
+      readonly by?: string;
+    }
+  /** What another Secret has under this key. */
+  | { readonly make: 'copy'; readonly of: string; readonly key: string }
   /** A fernet key directory: `0` staged, the highest primary; rotation keeps at most `keep`. */
   | { readonly make: 'fernet'; readonly keep: number };

@@ -1,6 +1,7 @@
 import type { z } from 'zod';
 import type { ResourceType } from '../../kube/object.ts';
 import type { Child } from './child.ts';
+import { tlsPort, type Reached, type ReachedBy } from './reached.ts';
 import type { Lesson } from './ledger.ts';
 import { GROUP, VERSION } from './resource.ts';
 import type { Scope } from './scope.ts';
@@ -32,8 +33,6 @@ export interface Declaration<S extends z.ZodObject> {
 export interface Rule {
   readonly rule: string;
   readonly message: string;
-  /** CEL for a message that names what was written; `message` is said where it has no value. */
-  readonly messageExpression?: string;
 }
 
 export interface Column {
@@ -67,6 +66,10 @@ export interface Plan<Spec, Uses extends string = string> {
   readonly cleanUp?: readonly Child<Spec>[];
   /** The id of the workload that has `spec.replicas` Pods: `kubectl scale` and a HorizontalPodAutoscaler set them by the resource. */
   readonly scales?: string;
+  /** The API that users call: the workload that `scales` names answers, behind a Service with the same suffix. */
+  readonly api?: Api;
+  /** Default: its API by anybody, if it has one. */
+  readonly reached?: Reached;
   /** The generated Secret whose annotation keeps what must outlive the status. */
   readonly recordOn?: string;
   readonly status?: (scope: Scope<Spec>) => Record<string, unknown>;
@@ -74,6 +77,20 @@ export interface Plan<Spec, Uses extends string = string> {
   readonly conditions?: (scope: Scope<Spec>) => readonly Told[];
   /** In this order: each rewrites what is recorded where it was recorded on data that was replaced. */
   readonly rebase?: readonly ((scope: Scope<Spec>) => Lesson | undefined)[];
+}
+
+export interface Api {
+  readonly port: number;
+  /** Requests take as long as whole images do. */
+  readonly transfers?: true;
+}
+
+/** Who has business with the resources of a kind, by the declarations of all. */
+export function reachedBy({ declaration, plan }: Kind, kinds: readonly Kind[]): ReachedBy {
+  const uses = (other: Kind): boolean =>
+    Object.values(other.plan.uses ?? {}).some((use) => use.kind === declaration.kind);
+  const { reached = plan.api === undefined ? {} : { anybody: [plan.api.port, tlsPort(plan.api.port)] } } = plan;
+  return { ...reached, kinds: kinds.filter(uses).map((other) => other.declaration.kind) };
 }
 
 /** A condition without its times. */

@@ -5,7 +5,7 @@ import { membersOf, type Child, type Due, type Finding, type Foreign, type Note,
 import { deletionOf } from './deletion.ts';
 import { digestIn } from './digest.ts';
 import { lookAt, toleratedIn } from './images.ts';
-import type { Kind, Told } from './kind.ts';
+import { reachedBy, type Kind, type Told } from './kind.ts';
 import { keyText, learn, outlive, overtake, type Key, type Ledger, type Lesson } from './ledger.ts';
 import { Locks } from './locks.ts';
 import { fact, fold, type Facts, type Lifecycle, type StepFact } from './machine/facts.ts';
@@ -150,6 +150,7 @@ export function scopeFor(kind: Kind, cr: Resource<unknown>, world: World, record
       const value = cr.metadata.annotations?.[Annotation[name]];
       return value === undefined || record.handled[name] === value ? undefined : value;
     },
+    reached: reachedBy(kind, world.kinds),
     resource: world.peer,
     uses: (use) => kind.plan.uses?.[use]?.ref(cr.spec) !== undefined,
     peer: (use) => {

@@ -2,6 +2,7 @@ import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../
 import type { Annotation } from './annotations.ts';
 import type { Digest } from './digest.ts';
 import { isSameTerm, type Ledger } from './ledger.ts';
+import type { ReachedBy } from './reached.ts';
 import type { Resource } from './resource.ts';
 
 /** What the person who installed the operator decided for every cloud. */
@@ -37,7 +38,7 @@ export interface SecretView extends KubeObject {
 }
 
 /** The keys that Secrets of users are read by: the cache has them, however many others there are. */
-export const givenKeys = ['password', 'transport_url'] as const;
+export const givenKeys = ['password', 'transport_url', 'tls.crt', 'tls.key'] as const;
 
 /** What the cache has of an object of ours into which somebody has written more than is read of any. */
 export interface UnreadView extends KubeObject {
@@ -60,6 +61,8 @@ export interface Lookup {
   get(type: ResourceType, ref: ObjectRef): KubeObject | undefined;
   /** Of a foreign object that `get` does not know: nobody can tell whether it is there, for it may not be read, or was not yet. */
   isUnread(type: ResourceType, ref: ObjectRef): boolean;
+  /** Whether the cluster knows this type, of those that it may go without. */
+  isServed(type: ResourceType): boolean;
   /** Why the cluster lets no Pod of this workload or Job in, or what the probe of this Pod says; where it was asked for and told. */
   refusal(uid: string): string | undefined;
   /** Objects of this type that carry the labels of this resource, whoever made them. */
@@ -88,6 +91,7 @@ export interface Scope<Spec> {
   readonly attempts: Attempts;
   /** The value of one of our annotations on the CR, unless it was acted on already. */
   readonly asked: (annotation: keyof typeof Annotation) => string | undefined;
+  readonly reached: ReachedBy;
   /** Whether this resource uses such a one. */
   readonly uses: (use: string) => boolean;
   /** Throws where it goes without. */

@@ -16,9 +16,9 @@ export interface SecretRef {
   /**
    * How the value is made safe where it stands: inside a URL, as a value of oslo.config's ini, as a password between
    * single quotes of SQL or between double quotes of a MariaDB option file, or between double quotes of JSON. `broker`:
-   * a whole URL of oslo.messaging, as a value of its ini.
+   * a whole URL of oslo.messaging, as a value of its ini. `pem`: a whole file, of a key or certificates.
    */
-  readonly as: 'url' | 'ini' | 'sql' | 'option' | 'json' | 'broker';
+  readonly as: 'url' | 'ini' | 'sql' | 'option' | 'json' | 'broker' | 'pem';
 }
 
 export function secretsIn(text: Text): readonly SecretRef[] {
@@ -46,6 +46,8 @@ function encode(value: string, { secret, key, as }: SecretRef): string {
       return value.replaceAll('\\', '\\\\').replaceAll('"', '\\"');
     case 'json':
       return JSON.stringify(value).slice(1, -1);
+    case 'pem':
+      return value;
   }
 }
 
@@ -56,10 +58,17 @@ const longestOption = 1024;
 const brokers =
   /^rabbit:\/\/(?:[^\s/?#@,]*@)?(?:[\w.-]+|\[[\da-f:]+\])(?::\d+)?(?:,(?:[^\s/?#@,]*@)?(?:[\w.-]+|\[[\da-f:]+\])(?::\d+)?)*(?:\/\S*)?$/i;
 
+/** Whether it is of keys or certificates as a file has them. */
+export function isPem(value: string): boolean {
+  return /^(-----BEGIN ([A-Z ]{1,40})-----\n[A-Za-z0-9+/=\n]+\n-----END \2-----\n?)+$/.test(value);
+}
+
 /** Why the value cannot stand there, and what to do; undefined where it can. */
 function refusal(value: string, as: SecretRef['as']): string | undefined {
   if (!value.isWellFormed()) return 'has half a character (a lone surrogate); change it';
   if (as === 'url' || as === 'json') return undefined;
+  if (as === 'pem')
+    return isPem(value) ? undefined : 'is no key or certificate in PEM; put back what was there, or delete the Secret';
   if (/[\r\n\0]/.test(value))
     return 'has a line break or a NUL, which no configuration file can hold; write it without, as printf or echo -n do';
   if (as === 'ini') return undefined;

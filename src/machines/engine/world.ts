@@ -1,6 +1,7 @@
 import type { KubeObject } from '../../kube/object.ts';
 import type { Note } from './child.ts';
 import type { Digest } from './digest.ts';
+import type { Kind } from './kind.ts';
 import type { Ledger } from './ledger.ts';
 import type { Attempts, Lookup, Settings } from './scope.ts';
 
@@ -17,6 +18,7 @@ export interface World {
   /** With which images a resource, this one or another, is known to have been complete. */
   readonly ran: (cr: KubeObject) => readonly string[];
   readonly attempts: Attempts;
+  readonly kinds: readonly Kind[];
   /** The other resource that refers to this one, as `Keystone/keystone`. */
   readonly referrer: string | undefined;
   readonly namespaceTerminating: boolean;

@@ -31,6 +31,8 @@ export interface Wanted {
   readonly reads?: Reads;
   /** The digest of `files` and the Secrets in them: their content is not in `object`. */
   readonly source?: string;
+  /** Annotations for other programs: written with any change that is ours, and not looked at afterwards. */
+  readonly told?: Readonly<Record<string, string>> | undefined;
 }
 
 export type Want = Wanted | { readonly blocked: Reason } | Unknown;
@@ -70,6 +72,7 @@ function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>)
   if ('unknown' in want) return { ...want.unknown, is: 'blocked', settled: live !== undefined };
   if ('blocked' in want) return { ...want.blocked, is: 'blocked', settled: false };
   const object = marked(scope, want);
+  const written = telling(object, want.told);
   const files = want.files === undefined ? {} : { files: want.files, reads: want.reads ?? {} };
   if (live === undefined) {
     return {
@@ -78,7 +81,7 @@ function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>)
       reason: 'Absent',
       message: `${by.kind}/${name} is not there yet`,
       by,
-      due: { verb: 'create', type: part.type, object, again: part.id in scope.record.settled, ...files },
+      due: { verb: 'create', type: part.type, object: written, again: part.id in scope.record.settled, ...files },
     };
   }
   if (live.metadata.deletionTimestamp !== undefined) {
@@ -99,7 +102,7 @@ function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>)
     const because = `${why}, and somebody has made it immutable: it is made anew`;
     return { by, ...judged, due: deletionOf(part.type, live, 'Background', because) };
   }
-  const due: Due = { verb: 'apply', type: part.type, object, uid, why, ...files };
+  const due: Due = { verb: 'apply', type: part.type, object: written, uid, why, ...files };
   if (!isLast) return { by, ...judged, due };
   // Both are undone in one turn: each time that anything is written, a policy has its say on all of it.
   const repair = additions === undefined ? broughtBack(scope, live, due, mirrorHint(scope, object, live)) : restoration;
@@ -116,12 +119,18 @@ function judgementOf<Spec>(scope: Scope<Spec>, part: Applied<Spec>, live: KubeOb
  * namespace is a part of it.
  */
 function marked<Spec>(scope: Scope<Spec>, want: Wanted): KubeObject {
-  const digest = scope.prove(JSON.stringify([want.object, want.source]));
+  const digest = scope.prove(JSON.stringify([want.object, want.source ?? want.told]));
   const { metadata } = want.object;
   return {
     ...want.object,
     metadata: { ...metadata, annotations: { ...metadata.annotations, [Annotation.applied]: digest } },
   };
+}
+
+function telling(object: KubeObject, told: Wanted['told']): KubeObject {
+  if (told === undefined) return object;
+  const { metadata } = object;
+  return { ...object, metadata: { ...metadata, annotations: { ...told, ...metadata.annotations } } };
 }
 
 /** Whether what was applied last is what is wanted now: anything else that differs is somebody's edit. */

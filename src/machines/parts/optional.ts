@@ -36,3 +36,14 @@ function unwanted<Spec>(scope: Scope<Spec>, child: Child<Spec>, { reason, messag
   if (!isThere || child.holds === 'data') return { is: 'ready', settled: true, reason, message, by };
   return { is: 'ready', settled: true, reason, message, by, due: deletionOf(child.type, live, 'Background', message) };
 }
+
+/** A child that nothing waits for: what runs is as done without it, when a version that makes it takes over. */
+export function besides<Spec>(child: Child<Spec>): Child<Spec> {
+  return {
+    ...child,
+    look: (scope) => {
+      const found = child.look(scope);
+      return found.is === 'absent' ? { ...found, is: 'ready', settled: true } : found;
+    },
+  };
+}

@@ -7,6 +7,7 @@ import { childName, type Scope } from '../engine/scope.ts';
 import { availabilityOf, peerTrouble } from '../engine/status/peers.ts';
 import { storedStatus } from '../engine/status/stored.ts';
 import { applied, type Judgement } from './applied.ts';
+import { releaseSaid } from './data/releases.ts';
 import { optional } from './optional.ts';
 
 /** One resource that another is made of. */
@@ -16,6 +17,8 @@ export interface ResourcePart<Spec> {
   readonly kind: Kind;
   /** Its spec; undefined where there is to be none, and one that is there goes. */
   readonly spec: (scope: Scope<Spec>) => object | undefined;
+  /** Why it is not as it is to be in the end, and is left so for now. */
+  readonly held?: (scope: Scope<Spec>) => string | undefined;
 }
 
 /**
@@ -47,7 +50,10 @@ export function resource<Spec>(part: ResourcePart<Spec>): Child<Spec> {
     // One that is asked for again is another one.
     look: (scope) => {
       const found = wanted.look(scope);
-      return part.spec(scope) === undefined ? { ...found, learned: { settled: { [part.id]: undefined } } } : found;
+      if (part.spec(scope) === undefined) return { ...found, learned: { settled: { [part.id]: undefined } } };
+      const held = found.is === 'ready' ? part.held?.(scope) : undefined;
+      if (held === undefined) return found;
+      return { ...found, is: 'progressing', reason: 'Waiting', message: held, rolling: true };
     },
   };
 }
@@ -61,9 +67,10 @@ function judge<Spec>(scope: Scope<Spec>, { id }: ResourcePart<Spec>, live: KubeO
     const message = `${kind}/${metadata.name} is Ready`;
     return { is: 'ready', settled: true, reason: 'Ready', message, serves, learned: { settled: { [id]: 'Ready' } } };
   }
-  const { conditions = [], cause } = storedStatus(live) ?? {};
+  const { conditions = [], cause, outages = [] } = storedStatus(live) ?? {};
   const isStalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
   const isTroubled = cause?.needs === 'Retry' || cause?.needs === 'Person';
+  const isOut = outages.length > 0 && outages.at(-1)?.until === undefined;
   return {
     is: 'progressing',
     settled: scope.record.settled[id] === 'Ready',
@@ -73,6 +80,8 @@ function judge<Spec>(scope: Scope<Spec>, { id }: ResourcePart<Spec>, live: KubeO
     since: trouble.since,
     ...(isStalled ? { stalled: true } : {}),
     ...(isTroubled ? { troubled: true } : {}),
+    // What it notes as an outage is one of the whole; else it is being changed.
+    ...(serves && !isOut ? { rolling: true } : {}),
   };
 }
 
@@ -116,12 +125,14 @@ export function standingOf<Spec>(scope: Scope<Spec>, { id, kind }: ResourcePart<
   const name = childName(scope, id);
   const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name });
   const status = (live?.['status'] ?? {}) as { state?: string; waitingFor?: string };
+  const release = releaseSaid(live);
   const isReady = live !== undefined && peerTrouble({ kind: live.kind, name, object: live }) === undefined;
   return {
     kind: kind.declaration.kind,
     name,
     ready: isReady,
     state: status.state ?? 'Pending',
+    ...(release === undefined || kind.plan.api === undefined ? {} : { release: release.slice(0, 16) }),
     ...(isReady || status.waitingFor === undefined ? {} : { waitingFor: status.waitingFor.slice(0, 300) }),
   };
 }
@@ -131,6 +142,7 @@ export const standing = z.object({
   name: z.string().max(64).describe('Its name.'),
   ready: z.boolean().describe('Whether it is Ready at its present generation.'),
   state: z.string().max(64).describe('Where its machine is.'),
+  release: z.string().max(16).optional().describe('Of which release of OpenStack it is, or becomes.'),
   waitingFor: z.string().max(304).optional().describe('What it waits for.'),
 });
 

@@ -103,6 +103,18 @@ const tolerationRules: readonly Rule[] = [
   },
 ];
 
+/** What other programs are told by an object. */
+export const annotations = z
+  .record(labelKey, z.string().max(1024))
+  .optional()
+  .meta({
+    maxProperties: 32,
+    ...refusedUnless({
+      rule: `self.all(key, key.size() <= 253 && key.matches(r'${labelKeyForm.source}'))`,
+      message: labelKeyInstead,
+    }),
+  });
+
 export const placement = {
   resources: z
     .strictObject({ requests: amounts, limits: amounts })
@@ -212,20 +224,10 @@ export function storageRulesFor(field: string): readonly Rule[] {
 
 export const storageRules = storageRulesFor('storage');
 
-const releaseForm = /^[0-9]{4}\.[12]$/;
-const releaseInstead = 'write a release as year and half-year in quotes, such as "2026.1"';
-const known = Object.keys(releases);
-
-export const release = text(8, releaseForm, releaseInstead)
-  .meta(
-    refusedUnless(
-      { rule: `self.matches(r'${releaseForm.source}')`, message: releaseInstead },
-      {
-        rule: `!self.matches(r'${releaseForm.source}') || self in [${known.map((each) => `'${each}'`).join(', ')}]`,
-        message: `this version runs OpenStack ${known.join(', ')}: write one of these, or leave release out`,
-      },
-    ),
-  )
+/** Not a `z.enum`: a resource of a release that this version does not know is told so, and stays as it is. */
+export const release = z
+  .string()
+  .meta({ enum: Object.keys(releases) })
   .optional()
   .describe(
     `Release of OpenStack whose images are run. Default: what exists stays at its release; what is new is of ${standardRelease}.`,
@@ -269,6 +271,53 @@ export function nameRuleFor(most = 32): Rule {
   };
 }
 
+export const publicEndpoint = text(
+  255,
+  /^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$/,
+  'write a URL without the version and without / at its end, such as https://glance.cloud.example.org',
+)
+  .optional()
+  .describe(
+    'Where users reach the API from outside of the cluster, by a proxy of yours: it stands in the catalog. Default: where services reach it.',
+  );
+
+export const networkPolicy = z
+  .strictObject({
+    nodeCIDRs: z
+      .array(text(43, /^[0-9a-f.:]+\/[0-9]{1,3}$/, 'write a range of addresses, such as 10.0.0.0/24'))
+      .max(16)
+      .optional()
+      .describe('Addresses of the nodes: what runs on their own network, such as computes, is let in by nothing else.'),
+  })
+  .optional()
+  .describe('Lets nobody into the Pods who has no business there; {} is enough. Default: anybody of the cluster.');
+
+export interface Walled {
+  readonly networkPolicy?: z.output<typeof networkPolicy>;
+}
+
+export const tlsModes = ['Optional', 'Preferred', 'Required'] as const;
+
+export const tls = z
+  .strictObject({
+    caSecretName: objectName('a Secret in this namespace').describe(
+      'A Secret with an authority, as cert-manager makes it (`tls.crt`, `tls.key`): it signs the certificate of the API.',
+    ),
+    mode: z
+      .enum(tlsModes)
+      .default('Required')
+      .describe(
+        'Optional: the API answers with TLS and without, and others call it without. Preferred: they call it with TLS. Required: it answers to nothing else.',
+      ),
+  })
+  .optional()
+  .describe('TLS of the API. Default: none.');
+
+/** What a resource with an API says of it. */
+export interface Secured {
+  readonly tls?: z.output<typeof tls>;
+}
+
 /** What every OpenStack service but Keystone says besides what is its own. */
 export const serviceFields = {
   replicas: replicas(),
@@ -278,6 +327,9 @@ export const serviceFields = {
   mariadbRef: ref('MariaDB', 'mariadb'),
   memcachedRef: ref('Memcached', 'memcached'),
   keystoneRef: ref('Keystone', 'keystone'),
+  publicEndpoint,
+  tls,
+  networkPolicy,
   database,
   deletionPolicy,
 };

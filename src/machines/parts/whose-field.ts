@@ -8,6 +8,7 @@ import type {
   V1EnvVar,
   V1EnvVarSource,
   V1Lifecycle,
+  V1NetworkPolicySpec,
   V1PodDisruptionBudgetSpec,
   V1PodDNSConfig,
   V1PodSecurityContext,
@@ -231,6 +232,12 @@ export const whoseSpec: Readonly<Record<string, Whose>> = {
     minAvailable: ours,
     selector: whole,
     unhealthyPodEvictionPolicy: theirs,
+  }),
+  NetworkPolicy: part<V1NetworkPolicySpec>({
+    egress: ours,
+    ingress: whole,
+    podSelector: whole,
+    policyTypes: whole,
   }),
   Service: part<V1ServiceSpec>({
     allocateLoadBalancerNodePorts: ours,

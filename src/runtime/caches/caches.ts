@@ -90,6 +90,11 @@ export class Caches {
     return this.#foreign.isUnread(type, ref);
   }
 
+  /** Whether the cluster knows this type of children. */
+  isServed(type: ResourceType): boolean {
+    return this.#reflectors.some((one) => resourceName(one.type) === resourceName(type) && one.isServed);
+  }
+
   /** Objects that carry the labels of one resource. */
   ofOwner(type: ResourceType, namespace: string, kind: string, name: string): KubeObject[] {
     return this.#store(type)?.byIndex('owner', `${namespace}/${kind.toLowerCase()}/${name}`) ?? [];

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { KubeClient, KubeList, ListOptions, WatchEvent, WatchOptions } from '../../kube/client.ts';
 import { ApiError } from '../../kube/errors.ts';
-import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { sleep } from '../../kube/ports.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { Reflector } from './reflector.ts';
@@ -44,7 +44,12 @@ const added = (name: string, version: number): WatchEvent => ({ type: 'ADDED', o
 type WatchScript = (number | WatchEvent | Error | 'open')[];
 
 /** Answers the n-th call with the n-th entry of its script, and from then on with the last one. */
-function reflectorOf(listScript: (KubeList | Error)[], watchScript: WatchScript[], fraction = 0.5): Reflector {
+function reflectorOf(
+  listScript: (KubeList | Error)[],
+  watchScript: WatchScript[],
+  fraction = 0.5,
+  type: ResourceType = Builtin.Pod,
+): Reflector {
   const client = {
     async list(_type: unknown, options: ListOptions) {
       lists.push(options);
@@ -69,7 +74,7 @@ function reflectorOf(listScript: (KubeList | Error)[], watchScript: WatchScript[
     clock,
     random,
     store,
-    type: Builtin.Pod,
+    type,
     namespace: 'ns',
     labelSelector: 'a=b',
     onError: (error) => errors.push(error),
@@ -137,6 +142,19 @@ describe('Reflector', () => {
     expect(names()).toEqual(['b']);
     expect(watches.at(-1)?.resourceVersion).toBe('50');
     expect(errors).toEqual([expired]);
+  });
+
+  it('knows that there is nothing of a type that the cluster may go without, until it comes', async () => {
+    const unknown = new ApiError('NotFound', 'the server could not find the requested resource');
+    const script = [page(10, [pod('a', 1)]), unknown, unknown, unknown, page(20, [pod('b', 20)])];
+    const reflector = reflectorOf(script, [[unknown], ['open']], 0.5, { ...Builtin.Pod, isOptional: true });
+    void reflector.start(abort.signal);
+    await clock.advance(1_000);
+    expect([names(), reflector.isServed, reflector.isSynced]).toEqual([[], false, true]);
+    await reflector.relist(0);
+    await clock.advance(60_000);
+    expect([names(), reflector.isServed]).toEqual([['b'], true]);
+    expect(errors).toEqual([]);
   });
 
   it('begins the list anew when a page has expired', async () => {

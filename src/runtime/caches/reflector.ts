@@ -148,6 +148,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
         // What it watched cannot be resumed, and a restart would not bring it back: the server has said what there is.
         this.#isServed = false;
         this.#noteActivity();
+        if (this.type.isOptional === true) return this.#empty();
         const why = `the cluster does not know ${resourceName(this.type)}`;
         throw new ApiError('NotFound', why, { code: error.code, cause: error });
       }
@@ -186,17 +187,28 @@ export class Reflector<T extends KubeObject = KubeObject> {
       if (next === undefined || next === '') {
         const known = listing.end(resourceVersion);
         this.#version = resourceVersion;
-        this.#isSynced = true;
         this.#isServed = true;
-        this.#listedAt = this.#options.clock.monotonic();
-        this.#setSynced();
-        this.#tellWaiting();
+        this.#listed();
         if (known !== undefined) {
           onWentBack?.(`${resourceName(this.type)} are listed at version ${resourceVersion}, ${known} was known`);
         }
         return;
       }
     }
+  }
+
+  /** Of a type that is not served there are no objects, and that is all there is to know. */
+  #empty(): void {
+    const { store } = this.#options;
+    store.beginListing().end(store.newest);
+    this.#listed();
+  }
+
+  #listed(): void {
+    this.#isSynced = true;
+    this.#listedAt = this.#options.clock.monotonic();
+    this.#setSynced();
+    this.#tellWaiting();
   }
 
   #tellWaiting(): void {

@@ -57,11 +57,13 @@ describe('what the cache keeps', () => {
         empty: '',
         0: `${'-'.repeat(42)}A=`,
         1: 'anything',
+        'tls.crt': '-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n',
+        'tls.key': 'no key',
       }).map(([key, text]) => [key, btoa(text)]),
     );
     const kept = (labels: Record<string, string>) =>
       (slim(Builtin.Secret)(object(Builtin.Secret, 's', { data, metadata: { labels } })) as SecretView).unfit;
-    expect(kept({})).toEqual(['1', 'end', 'two', 'nul', 'empty']);
+    expect(kept({})).toEqual(['1', 'end', 'two', 'nul', 'empty', 'tls.key']);
     expect(kept({ [Label.managedBy]: MANAGED_BY })).toBeUndefined();
   });
 

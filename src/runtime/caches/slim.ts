@@ -6,6 +6,7 @@ import { controllerOf } from '../../machines/engine/ownership.ts';
 import { proofOf } from '../../machines/engine/proof.ts';
 import { GROUP } from '../../machines/engine/resource.ts';
 import { givenKeys, type SecretView, type UnreadView } from '../../machines/engine/scope.ts';
+import { isPem } from '../../machines/engine/text.ts';
 import { nameOf, slimMetadata } from './slim-metadata.ts';
 
 /** A Pod as the cache keeps it: what tells how it does, and where. */
@@ -143,9 +144,13 @@ function keysToRead(names: readonly string[]): readonly string[] {
   return [...new Set([...givenKeys, ...names.slice(0, mostKeys)])].filter((name) => (room -= name.length) >= 0);
 }
 
-/** Whether this base64 is of one line of text; of a key with a number for its name, of 32 bytes as Fernet has them. */
+/**
+ * Whether this base64 is of one line of text; of a key with a number for its name, of 32 bytes as Fernet has them; of what
+ * TLS is spoken by, of PEM.
+ */
 function isFit(key: string, value: string): boolean {
   const text = Buffer.from(value, 'base64').toString();
+  if (/^(tls|ca)\.(crt|key)$/.test(key)) return isPem(text);
   return (/^[0-9]+$/.test(key) ? /^[-\w]{43}=$/ : /^[^\r\n\0]+$/).test(text);
 }
 

@@ -91,12 +91,19 @@ describe('HttpKubeClient, watch', () => {
     const hungUp = new Promise((resolve) => {
       api.answer = (request, response) => {
         request.socket.on('close', resolve);
-        response.write(event('ADDED', '6'), () => setTimeout(() => abort.abort(), 10));
+        response.write(event('ADDED', '6'));
       };
     });
-    expect(await collect(api.clientFor(), abort.signal)).toEqual(['ADDED 6']);
+    const got: string[] = [];
+    const { signal } = abort;
+    for await (const { type } of api.clientFor().watch(Builtin.Deployment, { resourceVersion: '5', signal })) {
+      got.push(type);
+      // While it waits for the next one.
+      setImmediate(() => abort.abort());
+    }
+    expect(got).toEqual(['ADDED']);
     await hungUp;
-    expect(await collect(api.clientFor(), abort.signal)).toEqual([]);
+    expect(await collect(api.clientFor(), signal)).toEqual([]);
   });
 
   it('hangs up when its reader stops reading', async () => {

@@ -82,4 +82,20 @@ describe('what is told of a look', () => {
     expect(ended.notes).toMatchObject([{ type: 'Normal', reason: 'Ready' }]);
     expect(ended.passages).toMatchObject([{ from: 'Degraded', to: 'Ready' }]);
   });
+
+  it('is the end of an outage once all is Ready, though it served again before', () => {
+    const outage: Outage = { from: at, kind: 'Pod', name: 'p', reason: 'RollingOut', message: 'one of three' };
+    const known = { outages: [{ ...outage, until: '2026-01-01T00:10:00Z' }] };
+    const serving = status({ state: 'Degraded', ...known });
+    expect(newsIn(keystone, status({ state: 'Degraded', outages: [outage] }), serving, []).passages).toEqual([]);
+    expect(newsIn(keystone, serving, status(known), [passage('Degraded', 'Ready')])).toMatchObject({
+      passages: [{ from: 'Degraded', to: 'Ready' }],
+      notes: [{ reason: 'Ready' }],
+    });
+    const old = { outages: [{ ...outage, until: '2025-12-31T23:50:00Z' }] };
+    const planned = newsIn(keystone, status({ state: 'Degraded', ...old }), status(old), [
+      passage('Degraded', 'Ready'),
+    ]);
+    expect(planned).toEqual({ passages: [], notes: [] });
+  });
 });

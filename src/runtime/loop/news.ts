@@ -14,7 +14,7 @@ export interface News {
 /** What the present status says that the last one did not. Pure. */
 export function newsIn(kind: Kind, before: Status | undefined, after: Status, passed: readonly Passage[]): News {
   const moves = passed.filter((passage) => !isOfOutage(passage));
-  const outages = outageNews(before?.outages ?? [], after);
+  const outages = outageNews(before, after);
   const move = moves.length === 0 ? [] : [moveNote(kind, after, moves)];
   const told = [...move, ...outages.notes];
   const isTold = told.some(({ type }) => type === 'Warning');
@@ -32,9 +32,10 @@ function moveNote(kind: Kind, { cause, state }: Status, moves: readonly Passage[
   return { type: isTrouble ? 'Warning' : 'Normal', reason: cause.reason, message };
 }
 
-function outageNews(known: readonly Outage[], { outages = [], state }: Status): News {
-  const [was, is] = [known.at(-1), outages.at(-1)];
-  if (is === undefined || (was?.from === is.from && was?.until === is.until && was?.times === is.times))
+function outageNews(before: Status | undefined, { outages = [], state }: Status): News {
+  const [was, is] = [before?.outages?.at(-1), outages.at(-1)];
+  const isKnown = was?.from === is?.from && was?.until === is?.until && was?.times === is?.times;
+  if (is === undefined || (isKnown && !(state === 'Ready' && isOfThisTime(before, is))))
     return { passages: [], notes: [] };
   const { from, until, reason, message, kind, name } = is;
   const what = `${kind}/${name}: ${reason}`;
@@ -51,6 +52,12 @@ function outageNews(known: readonly Outage[], { outages = [], state }: Status): 
   const why = `it was Degraded from ${from ?? 'an unknown time'} to ${until} because of ${what}`;
   const passage = { at: until, from: 'Degraded', to: 'Ready', why };
   return { passages: [passage], notes: [{ type: 'Normal', reason: 'Ready', message: `Degraded → Ready: ${why}` }] };
+}
+
+/** It ended while what it had broken off went on, so that nobody was told yet. */
+function isOfThisTime(before: Status | undefined, { until }: Outage): boolean {
+  if (before?.state !== 'Degraded' || until === undefined) return false;
+  return Date.parse(until) >= Math.floor(Date.parse(before.machine.since) / 1000) * 1000;
 }
 
 /** That a person has to act, a try that has failed, and why an outage goes on that had been noted before anybody could know. */

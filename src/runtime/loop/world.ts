@@ -3,7 +3,7 @@ import { Annotation, Label } from '../../machines/engine/annotations.ts';
 import { membersOf, type Note } from '../../machines/engine/child.ts';
 import type { Kind } from '../../machines/engine/kind.ts';
 import { isProven, readLedger, unprovenRecord, type Ledger } from '../../machines/engine/ledger.ts';
-import { isAdopted } from '../../machines/engine/ownership.ts';
+import { controllerOf, isAdopted } from '../../machines/engine/ownership.ts';
 import { isKnown, proofOf, recordProof } from '../../machines/engine/proof.ts';
 import type { Resource } from '../../machines/engine/resource.ts';
 import { childName, type Attempts, type Lookup, type Scope, type UnreadView } from '../../machines/engine/scope.ts';
@@ -94,6 +94,7 @@ export async function worldFor(
   const lookup: Lookup = {
     get: (type, ref) => caches.get(type, ref),
     isUnread: (type, ref) => caches.isUnread(type, ref),
+    isServed: (type) => caches.isServed(type),
     refusal: (uid) => context.refusals.of(uid),
     labelled: (type) => caches.ofOwner(type, namespace, kind.declaration.kind, cr.metadata.name),
     pods: (_, labels) =>
@@ -104,6 +105,7 @@ export async function worldFor(
     durable: place.durable,
     lookup,
     settings,
+    kinds,
     now: clock.now(),
     digest: hands.digest,
     ledger: memory?.ledger ?? readLedger(place.durable, { ...stored?.record, settled: settledIn(kind, cr, sight) }),
@@ -176,7 +178,9 @@ export function referrerOf(
     if (uses.length === 0 && going.length === 0) continue;
     for (const other of caches.inNamespace(user.type, cr.metadata.namespace ?? '')) {
       const parsed = parse(user, other);
-      if (typeof parsed === 'string' || other.metadata.uid === cr.metadata.uid) continue;
+      // What it has made itself goes with it.
+      const isOwn = [other.metadata.uid, controllerOf(other)?.uid].includes(cr.metadata.uid);
+      if (typeof parsed === 'string' || isOwn) continue;
       const isNamed = uses.some((use) => use.ref(parsed.spec) === cr.metadata.name);
       if (isNamed || (going.length > 0 && secretsOf(user, parsed, 'require').some((name) => going.includes(name))))
         return `${other.kind}/${other.metadata.name}`;

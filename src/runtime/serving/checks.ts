@@ -17,7 +17,7 @@ export function watchesAreAlive(reflectors: () => readonly WatchState[], limitMs
 /** Ready: each reflector has got its first list, of a type that the server still knows. */
 export function cachesAreSynced(reflectors: () => readonly WatchState[]): Check {
   return () => {
-    const unknown = reflectors().filter((each) => !each.isServed);
+    const unknown = reflectors().filter(({ isServed, type }) => !isServed && type.isOptional !== true);
     if (unknown.length > 0) return `the cluster does not know ${names(unknown)}: ${applyDefinitions}`;
     const missing = reflectors().filter((each) => !each.isSynced);
     return missing.length === 0 ? undefined : `not listed yet: ${names(missing)}`;

@@ -3,7 +3,7 @@ import { isRecord, isSame, type JsonObject, recordAt, recordsAt } from '../json.
 import { forbidden } from '../refusal.ts';
 import type { Store } from '../store/store.ts';
 import { TEMPLATE_GENERATION, withDefaults } from './defaults.ts';
-import { fill, within } from './fill.ts';
+import { each, fill, within } from './fill.ts';
 
 /** A built-in object as the server would store it on creation: defaults, and what needs other objects or counters. */
 export function admitCreation(store: Store, type: ResourceType, object: KubeObject, serial: () => number): KubeObject {
@@ -12,7 +12,7 @@ export function admitCreation(store: Store, type: ResourceType, object: KubeObje
     case 'Namespace.':
       return { ...filled, spec: { finalizers: ['kubernetes'] }, status: { phase: 'Active' } };
     case 'Service.':
-      return withClusterIP(filled, serial);
+      return withNodePorts(withClusterIP(filled, serial));
     case 'Pod.':
       return admitPod(store, filled);
     case 'PersistentVolumeClaim.':
@@ -25,6 +25,8 @@ export function admitCreation(store: Store, type: ResourceType, object: KubeObje
       return { ...withJobSelector(filled), status: {} };
     case 'CustomResourceDefinition.apiextensions.k8s.io':
       return { ...filled, status: definitionStatus(filled) };
+    case 'Ingress.networking.k8s.io':
+      return { ...filled, status: { loadBalancer: {} } };
     case 'Deployment.apps':
       return { ...filled, status: {} };
     case 'ReplicaSet.apps':
@@ -50,7 +52,7 @@ export function admitUpdate(type: ResourceType, old: KubeObject, object: KubeObj
     case 'Service.': {
       const { clusterIP, clusterIPs, ipFamilies, ipFamilyPolicy } = recordAt(old, 'spec');
       const allocated = { clusterIP, clusterIPs, ipFamilies, ipFamilyPolicy };
-      return within(filled, 'spec', (spec) => fill(spec, allocated)) as KubeObject;
+      return withNodePorts(within(filled, 'spec', (spec) => fill(spec, allocated)) as KubeObject, old);
     }
     case 'DaemonSet.apps':
       return withTemplateGeneration(old, filled);
@@ -93,6 +95,20 @@ function withClusterIP(service: KubeObject, serial: () => number): KubeObject {
     return { ...service, spec: { ...spec, clusterIP, clusterIPs: [clusterIP] }, status: { loadBalancer: {} } };
   }
   return { ...service, spec: fill(spec, { clusterIPs: [spec['clusterIP']] }), status: { loadBalancer: {} } };
+}
+
+/** Ports by which every node leads in: those that it had, or of a few that its cluster IP stands for. */
+function withNodePorts(service: KubeObject, old?: KubeObject): KubeObject {
+  const { type, clusterIP } = recordAt(service, 'spec');
+  if (type !== 'NodePort' && type !== 'LoadBalancer') return service;
+  const [third = 0, fourth = 0] = String(clusterIP).split('.').slice(2).map(Number);
+  const known = recordsAt(old, 'spec', 'ports');
+  let next = (third * 254 + fourth) * 4;
+  const numbered = (port: JsonObject): JsonObject => {
+    const same = known.find((one) => one['port'] === port['port'] && one['protocol'] === port['protocol']);
+    return fill(port, { nodePort: same?.['nodePort'] ?? 30_000 + (next++ % 2768) });
+  };
+  return within(service, 'spec', (spec) => each(spec, 'ports', numbered)) as KubeObject;
 }
 
 /** Without a cluster IP and without Pods of its own, a Service is of both families. */

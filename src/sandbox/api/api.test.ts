@@ -208,7 +208,7 @@ describe('writes', () => {
     const { api } = testApi();
     const refused = expect.objectContaining({ reason: 'Unsupported' });
     for (const made of [
-      object(Builtin.Service, 'a', { spec: { type: 'LoadBalancer' } }),
+      object(Builtin.Service, 'a', { spec: { type: 'ExternalName' } }),
       job('a', { suspend: true }),
       statefulSet('a', { podManagementPolicy: 'Parallel' }),
       deployment('a', { paused: true }),

@@ -36,6 +36,7 @@ const DEFAULTS: Readonly<Record<string, (object: JsonObject) => JsonObject>> = {
   'DaemonSet.apps': (set) => within(inSpec((spec) => inTemplate(daemonSet(spec)))(set), 'metadata', templateGeneration),
   'EndpointSlice.discovery.k8s.io': (slice) =>
     each(fill(slice, { endpoints: null, ports: null }), 'ports', (port) => fill(port, { name: '', protocol: 'TCP' })),
+  'NetworkPolicy.networking.k8s.io': inSpec(networkPolicy),
   'Node.': inSpec((spec) => spec),
   'Lease.coordination.k8s.io': (lease) => fill(lease, { spec: {} }),
   'CustomResourceDefinition.apiextensions.k8s.io': inSpec(definition),
@@ -67,10 +68,23 @@ function namespaceLabels(metadata: JsonObject): JsonObject {
 
 function service(spec: JsonObject): JsonObject {
   const filled = fill(spec, { type: 'ClusterIP', sessionAffinity: 'None' });
-  const network = { internalTrafficPolicy: 'Cluster' };
+  const network = {
+    internalTrafficPolicy: 'Cluster',
+    ...(filled['type'] === 'ClusterIP' ? {} : { externalTrafficPolicy: 'Cluster' }),
+    ...(filled['type'] === 'LoadBalancer' ? { allocateLoadBalancerNodePorts: true } : {}),
+  };
   return each(filled['type'] === 'ExternalName' ? filled : fill(filled, network), 'ports', (port) =>
     fill(port, { protocol: 'TCP', targetPort: port['port'] }),
   );
+}
+
+function networkPolicy({ ingress, egress, ...spec }: JsonObject): JsonObject {
+  const rules = (name: string, given: unknown): JsonObject => {
+    if (!Array.isArray(given) || given.length === 0) return {};
+    return each({ [name]: given }, name, (rule) => each(rule, 'ports', (port) => fill(port, { protocol: 'TCP' })));
+  };
+  const policyTypes = ['Ingress', ...(egress === undefined ? [] : ['Egress'])];
+  return { ...fill(spec, { podSelector: {}, policyTypes }), ...rules('ingress', ingress), ...rules('egress', egress) };
 }
 
 function rolling(strategy: JsonObject, missing: JsonObject): JsonObject {

@@ -11,7 +11,7 @@ export function refuseUnsupported(type: ResourceType, object: KubeObject): void 
   }
   switch (name) {
     case 'Service.':
-      if (spec['type'] !== 'ClusterIP') throw unsupported(`Services of type ${String(spec['type'])}`);
+      if (spec['type'] === 'ExternalName') throw unsupported('Services of type ExternalName');
       break;
     case 'StatefulSet.apps':
       if (spec['podManagementPolicy'] === 'Parallel' && recordAt(spec, 'updateStrategy')['type'] !== 'OnDelete') {

@@ -127,6 +127,13 @@ const BUILTIN: Readonly<Record<string, Topology>> = {
   'PodDisruptionBudget.policy': {
     fields: { metadata: METADATA, spec: { fields: { selector: ATOMIC } }, status: CONDITIONS },
   },
+  'Ingress.networking.k8s.io': {
+    fields: {
+      metadata: METADATA,
+      spec: { fields: { defaultBackend: { fields: { resource: ATOMIC, service: { fields: { port: ATOMIC } } } } } },
+    },
+  },
+  'NetworkPolicy.networking.k8s.io': { fields: { metadata: METADATA, spec: { fields: { podSelector: ATOMIC } } } },
   'Job.batch': {
     fields: {
       metadata: METADATA,

@@ -11,7 +11,7 @@ export type Listed = Pick<Served, 'type' | 'names' | 'custom' | 'hasStatus' | 'd
 
 /**
  * With the kinds that every cluster has and the sandbox has not. Were they not told of, kubectl would ask whoever applies
- * an Ingress to install CRDs first.
+ * a CronJob to install CRDs first.
  */
 export function withUnserved(served: readonly Listed[]): Listed[] {
   const names = new Set(served.map(({ type }) => resourceName(type)));
@@ -28,7 +28,6 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   v1: ['LimitRange', 'PersistentVolume', 'ReplicationController', 'ResourceQuota'],
   'autoscaling/v2': ['HorizontalPodAutoscaler'],
   'batch/v1': ['CronJob'],
-  'networking.k8s.io/v1': ['Ingress', 'NetworkPolicy'],
   'rbac.authorization.k8s.io/v1': ['ClusterRole', 'ClusterRoleBinding', 'Role', 'RoleBinding'],
 };
 const OF_CLUSTER = new Set(['ClusterRole', 'ClusterRoleBinding', 'PersistentVolume']);

@@ -100,6 +100,8 @@ class Compiler {
       }
       case '.':
         return this.#select(node.args[0], node.args[1], scope);
+      case '[]':
+        return this.#at(node.args, scope);
       case 'list': {
         const items = node.args.map((item) => this.compile(item, scope));
         const [first] = items;
@@ -162,6 +164,31 @@ class Compiler {
         const holder = from.run(env);
         if (!hasField(holder, field, from.type)) throw new CelError(`no such key: ${field}`);
         return typed(holder[field], type);
+      },
+    };
+  }
+
+  #at([target, index]: readonly [ASTNode, ASTNode], scope: Scope): Expression {
+    const { type, run } = this.compile(target, scope);
+    const key = this.compile(index, scope);
+    if (type.is === 'list' && key.type.is === 'int') {
+      return {
+        type: type.items,
+        run: (env) => {
+          const [all, at] = [run(env) as unknown[], key.run(env) as number];
+          if (!(at in all)) throw new CelError(`index out of bounds: ${at}`);
+          return typed(all[at], type.items);
+        },
+      };
+    }
+    if (type.is !== 'map' || key.type.is !== 'string') return this.#refuse(`${type.is}[${key.type.is}]`);
+    const values = celTypeOf(type.values);
+    return {
+      type: values,
+      run: (env) => {
+        const [holder, field] = [run(env), key.run(env) as string];
+        if (!hasField(holder, field, type)) throw new CelError(`no such key: ${field}`);
+        return typed(holder[field], values);
       },
     };
   }
@@ -298,6 +325,7 @@ type Ast =
   | { op: '.'; args: [ASTNode, string] }
   | { op: 'list'; args: ASTNode[] }
   | { op: '!_'; args: ASTNode }
+  | { op: '[]'; args: [ASTNode, ASTNode] }
   | { op: '&&' | '||' | '==' | '!=' | '<' | '<=' | '>' | '>=' | 'in' | '+'; args: [ASTNode, ASTNode] }
   | { op: 'call'; args: [string, ASTNode[]] }
   | { op: 'rcall'; args: [string, ASTNode, ASTNode[]] };

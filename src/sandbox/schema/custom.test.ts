@@ -121,6 +121,18 @@ describe('rules', () => {
     );
   });
 
+  it('finds what stands in a list and in a map by its place', () => {
+    const schema = {
+      type: 'object',
+      properties: { list: { type: 'array', items: text }, map: { type: 'object', additionalProperties: text } },
+      'x-kubernetes-validations': [{ rule: "self.list[1] == self.map['b']", message: 'differs' }],
+    };
+    admit(schema, { list: ['a', 'x'], map: { b: 'x' } });
+    expect(refusal(() => admit(schema, { list: ['x', 'a'], map: { b: 'x' } }))).toContain('differs');
+    expect(refusal(() => admit(schema, { list: ['x'], map: { b: 'x' } }))).toContain('index out of bounds: 1');
+    expect(refusal(() => admit(schema, { list: ['a', 'x'], map: {} }))).toContain('no such key: b');
+  });
+
   it.each([
     { messageExpression: "' ' + self + ' is bad '", says: 'a\tb is bad' },
     { messageExpression: "''", says: 'bad' },

@@ -141,6 +141,8 @@ const BLANK: Readonly<Record<string, JsonObject>> = {
   'Node.': { spec: {}, status: {} },
   'Job.batch': { spec: TEMPLATE, status: {} },
   'PodDisruptionBudget.policy': { spec: {}, status: {} },
+  'Ingress.networking.k8s.io': { spec: {}, status: { loadBalancer: {} } },
+  'NetworkPolicy.networking.k8s.io': { spec: { podSelector: {} } },
   'Lease.coordination.k8s.io': { spec: {} },
   'CustomResourceDefinition.apiextensions.k8s.io': { spec: { names: {} }, status: {} },
 };
@@ -155,6 +157,7 @@ const WITHOUT_STATUS = new Set([
   'Lease',
   'Event',
   'EndpointSlice',
+  'NetworkPolicy',
   'Role',
   'RoleBinding',
 ]);
@@ -166,5 +169,7 @@ const WITH_GENERATION = new Set([
   'ReplicaSet',
   'Job',
   'PodDisruptionBudget',
+  'Ingress',
+  'NetworkPolicy',
   'CustomResourceDefinition',
 ]);

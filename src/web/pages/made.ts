@@ -23,7 +23,9 @@ export function madeSection(context: WebContext, reader: Reader, kind: Kind, cr:
   const stages = stagesOf(kind, cr, made, (name) => reader.sees(name, namespace));
   const members = stages.flatMap((stage) => stage.members);
   if (members.length === 0) return '';
-  const { phase } = (cr['status'] ?? {}) as { phase?: unknown };
+  const { phase, release, wayBack, services } = (cr['status'] ?? {}) as Partial<Whole>;
+  const isMoving = release?.includes(' → ') === true;
+  const releases = new Map(isMoving ? services?.map((service) => [service.name, service.release]) : []);
   const link = ({ kind: of, name }: Ref): Html =>
     html`<a href="${linkTo({ kind: of, namespace, name })}">${of}/${name}</a>`;
   return html`<section aria-label="Services by phase" id="services">
@@ -37,6 +39,7 @@ export function madeSection(context: WebContext, reader: Reader, kind: Kind, cr:
         Ready${typeof phase === 'string' && phase !== 'Ready' ? `, in phase ${phase}` : ''}</span
       >
     </h2>
+    ${isMoving ? html`<p id="release">Release <b>${release}</b>, service by service. ${wayBack === undefined ? '' : `${wayBack}.`}</p>` : ''}
     <div class="stages">
       ${stages.map(
         (stage, index) =>
@@ -45,14 +48,27 @@ export function madeSection(context: WebContext, reader: Reader, kind: Kind, cr:
             class="${readyOf(stage.members) === stage.members.length ? '' : 'open'}"
           >
             <h3>${index + 1}. ${stage.step} ${stagePill(stage)}</h3>
-            ${stage.members.map((member) => card(member, link, (text) => linked(context, reader, cr, text)))}
+            ${stage.members.map((member) => card(member, link, (text) => linked(context, reader, cr, text), releases.get(member.name)))}
           </section>`,
       )}
     </div>
   </section>`;
 }
 
-function card(member: Member, link: (ref: Ref) => Html, text: (sentence: string) => Html): Html {
+/** What the status of a control plane says of it. */
+interface Whole {
+  readonly phase: string;
+  readonly release: string;
+  readonly wayBack: string;
+  readonly services: readonly { readonly name: string; readonly release?: string }[];
+}
+
+function card(
+  member: Member,
+  link: (ref: Ref) => Html,
+  text: (sentence: string) => Html,
+  release: string | undefined,
+): Html {
   const { kind, name, summary, waitsFor, holdsUp } = member;
   if (summary === undefined)
     return html`<div class="card later"><strong>${kind}/${name}</strong> <span class="note">not made yet</span></div>`;
@@ -60,6 +76,7 @@ function card(member: Member, link: (ref: Ref) => Html, text: (sentence: string)
   const says = waitsFor === undefined ? text(sentenceOf(summary)) : html`waiting for ${link(waitsFor)}`;
   return html`<div class="card ${summary.standing}">
     <strong>${link(member)}</strong> ${pill(summary.standing)}
+    ${release === undefined ? '' : html`<span class="mono">${release}</span>`}
     ${summary.state === 'Ready' ? '' : html`<span class="mono">${summary.state}</span>`}
     ${isReady ? '' : html`<p>${says}</p>`}
     ${isReady || holdsUp.length === 0 ? '' : html`<p class="note">also affected: ${holdsUp.map((ref, index) => html`${index === 0 ? '' : ', '}${link(ref)}`)}</p>`}

@@ -12,7 +12,8 @@ import {
   text,
   wrong,
 } from './field.ts';
-import { extraConfig, immutable, ofSeveral, release, storage } from './shared.ts';
+import { endpoints } from './endpoints.ts';
+import { extraConfig, immutable, networkPolicy, ofSeveral, release, secret, storage } from './shared.ts';
 
 /** What is a kind's own, or other than in `shared`. */
 export interface Own {
@@ -266,8 +267,20 @@ export const ownOf: Readonly<Record<string, Own>> = {
         ['ovn', 'ovs'],
         'networkBackend ovs is not done in this version: leave it out, or write ovn',
       ),
+      endpoints,
+      networkPolicy: also(networkPolicy, {
+        what: 'computes on nodes that nothing lets in',
+        spec: { networkPolicy: {}, nova: { virtType: 'qemu' } },
+        field: 'spec',
+        says: 'what runs on nodes is let in by their addresses: write networkPolicy.nodeCIDRs',
+      }),
       tls: group('tls', {
-        enabled: flag('tls.enabled', 'tls is not done in this version: leave it out, and put a proxy'),
+        enabled: {
+          mistakes: [wrong('tls.enabled', 'yes', 'must be of type boolean: "string"')],
+          full: true,
+          edge: false,
+        },
+        caSecretName: secret('tls.caSecretName'),
         issuerRef: never(
           text(
             'tls.issuerRef',
@@ -278,7 +291,7 @@ export const ownOf: Readonly<Record<string, Own>> = {
           ),
           'tls.issuerRef',
           'letsencrypt',
-          'tls is not done in this version: leave it out, and put a proxy',
+          'tls.issuerRef is not done in this version: leave it out, or write caSecretName',
         ),
       }),
     },

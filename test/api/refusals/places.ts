@@ -106,5 +106,8 @@ export function isAt(field: string, path: string): boolean {
     .replaceAll(/\[([^[\]]+)\]/g, '.$1')
     .split('.');
   const wanted = path.split('.');
-  return names.length === wanted.length && wanted.every((name, index) => name === '*' || name === names[index]);
+  return (
+    names.length === wanted.length &&
+    wanted.every((name, index) => name === names[index] || name === names[index]?.replace(/^[^[]*/, '*'))
+  );
 }

@@ -45,7 +45,7 @@ export function inNames(most: number): readonly Mistake[] {
   }));
 }
 
-const secret = (path: string): Field =>
+export const secret = (path: string): Field =>
   text(
     path,
     63,
@@ -230,6 +230,31 @@ const tolerations: Field = {
   })),
 };
 
+const range = {
+  path: 'networkPolicy.nodeCIDRs[0]',
+  give: (value: unknown) => ({ networkPolicy: { nodeCIDRs: [value] } }),
+};
+
+export const networkPolicy: Field = taking(
+  {
+    mistakes: [
+      unknownIn('networkPolicy'),
+      wrong('networkPolicy', true, 'must be of type object: "boolean"'),
+      wrong('networkPolicy.nodeCIDRs', '10.0.0.0/24', 'must be of type array: "string"'),
+      wrong(
+        'networkPolicy.nodeCIDRs',
+        Array.from({ length: 17 }, (_, i) => `10.0.${i}.0/24`),
+        'at most 16 items',
+      ),
+      ...text(range, 43, 'write a range of addresses, such as 10.0.0.0/24', ['', '10.0.0.1', 'node-1'], {}).mistakes,
+    ],
+    full: { nodeCIDRs: ['10.0.0.0/24', '2001:db8::/64'] },
+    edge: { nodeCIDRs: Array.from({ length: 16 }, (_, i) => `10.0.${i}.0/24`) },
+  },
+  'networkPolicy',
+  { nodeCIDRs: [] },
+);
+
 const image: Field = also(
   taking(
     text(
@@ -258,6 +283,8 @@ export function ofSeveral(base: string): Field {
 }
 
 const setting = { file: '', section: 'DEFAULT', key: 'debug', value: 'true' };
+/** One that takes several values. */
+const drivers = { section: 'oslo_messaging_notifications', key: 'driver' };
 
 export function extraConfig(file: string, ...others: readonly string[]): Field {
   const given = (over: object): object => ({ extraConfig: [{ ...setting, file, ...over }] });
@@ -276,7 +303,7 @@ export function extraConfig(file: string, ...others: readonly string[]): Field {
   const key = 'write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file';
   const inValues = {
     path: 'extraConfig[0].values[0]',
-    give: (value: unknown) => given({ key: 'alias', value: null, values: [value] }),
+    give: (value: unknown) => given({ ...drivers, value: null, values: [value] }),
   };
   const required = ['file', 'section', 'key'].map((name) => wrong(inSetting(name), null, 'Required value'));
   return {
@@ -310,7 +337,7 @@ export function extraConfig(file: string, ...others: readonly string[]): Field {
         Array.from({ length: 17 }, () => 'a'),
         'at most 16 items',
       ),
-      ...[{ value: null }, { key: 'alias', values: ['a'] }].map((over) => ({
+      ...[{ value: null }, { ...drivers, values: ['a'] }].map((over) => ({
         what: `an option with ${JSON.stringify(over)}`,
         spec: given(over),
         field: 'spec.extraConfig[0]',
@@ -324,9 +351,9 @@ export function extraConfig(file: string, ...others: readonly string[]): Field {
       },
       {
         what: 'several values of an option that is refused',
-        spec: given({ section: 'pci', key: 'device_spec', value: null, values: ['{}', '{}'] }),
+        spec: given({ section: 'cache', key: 'backend_argument', value: null, values: ['a', 'b'] }),
         field: 'spec.extraConfig[0]',
-        says: 'takes for servers what is the node’s own, or changes the node',
+        says: 'is a credential, which everybody who may read this resource would read',
       },
       {
         what: 'the same option twice',
@@ -334,58 +361,63 @@ export function extraConfig(file: string, ...others: readonly string[]): Field {
         field: 'spec.extraConfig[1]',
         says: 'Duplicate value',
       },
-      ...refusedSettings.map(({ section: of, key: name, value: to = 'x', says }) => ({
-        what: `the option ${name} of [${of}] with ${to}`,
-        spec: {
-          extraConfig: [
-            { ...setting, file },
-            { file, section: of, key: name, value: to },
-          ],
-        },
-        field: 'spec.extraConfig[1]',
-        says,
-      })),
+      ...refusedSettings
+        .filter(({ only = file }) => only === file)
+        .map(({ section: of, key: name, value: to = 'x', says }) => ({
+          what: `the option ${name} of [${of}] with ${to}`,
+          spec: {
+            extraConfig: [
+              { ...setting, file },
+              { file, section: of, key: name, value: to },
+            ],
+          },
+          field: 'spec.extraConfig[1]',
+          says,
+        })),
     ],
     full: [
       { ...setting, file, section: 'oslo_middleware', key: 'max_request_body_size', value: '' },
       { ...setting, file, key: 'service_plugins', value: 'ovn-router,trunk' },
-      { file, section: 'pci', key: 'alias', values: ['{ "name": "a" }', '{ "name": "b" }'] },
+      { ...drivers, file, values: ['log', 'noop'] },
+      { ...setting, file, section: 'constructor' },
     ],
     edge: many(64),
   };
 }
 
+interface RefusedSetting {
+  /** The file of the one service that has it. */
+  readonly only?: string;
+  readonly section: string;
+  readonly key: string;
+  readonly value?: string;
+  readonly says: string;
+}
+
 /** One or two of a sort; what becomes of every option there is lies in test/values/options.txt. */
-const refusedSettings: readonly { section: string; key: string; value?: string; says: string }[] = [
+const refusedSettings: readonly RefusedSetting[] = [
   { section: 'database', key: 'connection', says: 'is a credential, which everybody who may read this resource would' },
   { section: 'nova', key: 'password', says: 'is a credential, which everybody who may read this resource would read' },
   { section: 'keystone_authtoken', key: 'auth_url', says: 'decides who is given passwords, tokens or files' },
-  { section: 'default', key: 'web', says: 'decides who is given passwords, tokens or files of the service' },
-  { section: 'api', key: 'auth_strategy', says: 'decides who is let in, and to what: leave it out' },
-  { section: 'Auth', key: 'methods', says: 'decides who is let in, and to what: leave it out' },
+  { only: 'nova.conf', section: 'default', key: 'web', says: 'decides who is given passwords, tokens or files' },
+  { section: 'oslo_policy', key: 'enforce_scope', says: 'decides who is let in, and to what: leave it out' },
+  { section: 'Keystone_AuthToken', key: 'service_type', says: 'decides who is let in, and to what: leave it out' },
   { section: 'DEFAULT', key: 'log_config_append', says: 'decides what code or command is run, or with whose rights' },
   { section: 'DEFAULT', key: 'logging_default_format_string', says: 'decides how the lines of the log are written' },
-  { section: 'libvirt', key: 'rng_dev_path', says: 'takes for servers what is the node’s own, or changes the node' },
-  { section: 'DEFAULT', key: 'state_path', says: 'is set by the operator, whose other parts rely on it: leave it out' },
-  { section: 'TOKEN', key: 'provider', says: 'is set by the operator, whose other parts rely on it: leave it out' },
-  { section: 'DEFAULT', key: 'service_plugins', value: 'a.b', says: 'decides what code is run: write the short names' },
+  { only: 'nova.conf', section: 'libvirt', key: 'rng_dev_path', says: 'takes for servers what is the node’s own' },
+  { section: 'keystone_authtoken', key: 'auth_type', says: 'is set by the operator, whose other parts rely on it' },
+  { only: 'keystone.conf', section: 'TOKEN', key: 'provider', says: 'is set by the operator, whose other parts' },
+  {
+    only: 'neutron.conf',
+    section: 'DEFAULT',
+    key: 'service_plugins',
+    value: 'a.b',
+    says: 'decides what code is run: write the short names',
+  },
   { section: 'DEFAULT', key: 'Password', says: 'is read by no service, whose options have small letters only' },
-  { section: 'constructor', key: 'debug', says: 'is in a section that no service has: write one of its documented' },
-  { section: 'toString', key: 'debug', says: 'is in a section that no service has: write one of its documented' },
 ];
 
-export const release: Field = also(
-  text(
-    'release',
-    8,
-    'write a release as year and half-year in quotes, such as "2026.1"',
-    ['', 'epoxy', '2025.3', '25.1'],
-    { full: '2025.1', edge: '2026.2' },
-  ),
-  ...['2024.2', '2027.1'].map((other) =>
-    wrong('release', other, 'this version runs OpenStack 2025.1, 2025.2, 2026.1, 2026.2: write one of these'),
-  ),
-);
+export const release: Field = choice('release', ['2025.1', '2025.2', '2026.1', '2026.2']);
 
 /** By the name of the field: a kind that has it has these, unless it says otherwise of its own. */
 export const shared: Readonly<Record<string, Field>> = {
@@ -423,6 +455,26 @@ export const shared: Readonly<Record<string, Field>> = {
   ]),
   messageQueue: group('messageQueue', { secretName: secret('messageQueue.secretName') }),
   adminPasswordSecretName: secret('adminPasswordSecretName'),
+  networkPolicy,
+  tls: group(
+    'tls',
+    {
+      caSecretName: secret('tls.caSecretName'),
+      mode: choice({ path: 'tls.mode', give: (mode) => ({ tls: { caSecretName: 'ca', mode } }) }, [
+        'Optional',
+        'Preferred',
+        'Required',
+      ]),
+    },
+    [{ what: 'TLS without an authority', spec: { tls: {} }, field: 'spec.tls.caSecretName', says: 'Required value' }],
+  ),
+  publicEndpoint: text(
+    'publicEndpoint',
+    255,
+    'write a URL without the version and without / at its end, such as https://glance.cloud.example.org',
+    ['', 'glance.cloud.example.org', 'https://glance.cloud.example.org/', 'https://me:secret@cloud.example.org'],
+    { full: 'https://[2001:db8::1]:9292/image', edge: `http://${'a'.repeat(248)}` },
+  ),
   region: immutable(
     text(
       'region',

@@ -6,6 +6,7 @@ import { deletion } from './deletion.ts';
 import { evictions } from './evictions.ts';
 import { kubectl } from './kubectl.ts';
 import { lists } from './lists.ts';
+import { networks } from './network.ts';
 import { ownership } from './ownership.ts';
 import { validation } from './validation.ts';
 import { watches } from './watch.ts';
@@ -19,6 +20,7 @@ export const subjects: readonly Subject[] = [
   validation,
   deletion,
   controllers,
+  networks,
   evictions,
   kubectl,
 ];

@@ -9,9 +9,9 @@ import {
   imageOf,
   kindOf,
   nameOf,
-  releaseOf,
   secretText,
   type Check,
+  worksOn,
   type Truth,
 } from '../truth.ts';
 
@@ -90,7 +90,7 @@ export function effects(truth: Truth): Check {
       const effect = last.get(`${namespace}/${kind.declaration.kind.toLowerCase()}/${name}/${id}`);
       if (effect === undefined) continue;
       const runs = workload && imageOf(workload);
-      if (ofImage.includes(id) && runs !== undefined && releaseOf(effect.image) !== releaseOf(runs))
+      if (ofImage.includes(id) && runs !== undefined && !worksOn(runs, effect.image))
         return `the last ${id} that began was of ${effect.image}, and ${runs} runs`;
       const file = ofPassword[id] === undefined ? undefined : name + ofPassword[id];
       if (file !== undefined && effect.files.has(file) && effect.files.get(file) !== textAt(namespace, file))

@@ -15,6 +15,7 @@ import {
   succeededJob,
   usedBy,
   variableOf,
+  worksOn,
   type Check,
   type Truth,
 } from '../truth.ts';
@@ -183,7 +184,8 @@ export function jobs(truth: Truth): Check {
       const rolls =
         by !== undefined && isWorkload && type !== 'DELETED' && imageOf(object) !== (previous && imageOf(previous));
       if (rolls && kind.children.some((child) => child.id === 'db-sync')) {
-        if (succeeded.get(`${resource(object)}/db-sync`) !== runOf(object))
+        const [maker = '', data] = succeeded.get(`${resource(object)}/db-sync`)?.split(' on ') ?? [];
+        if (data !== dataOf(object) || !worksOn(imageOf(object) ?? '', maker))
           truth.breach('I1', `${nameOf(object)} has ${imageOf(object)} before its schema was made`);
       }
     },

@@ -84,7 +84,7 @@ const clustered: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
 const ofImage: readonly string[] = ['db-sync', 'online-migrations'];
 
 /** Those that never run where no compute is gone, and OVN has lost nothing. */
-const ifNeeded: readonly string[] = ['forget-hosts', 'ovn-sync'];
+const ifNeeded: readonly string[] = ['db-contract', 'forget-hosts', 'ovn-sync'];
 
 /** Why a resource is not Ready though it says so; undefined when all is well. */
 export interface Witness {

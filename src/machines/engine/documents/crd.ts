@@ -104,10 +104,8 @@ function columnsFor(extra: readonly Column[]): object[] {
 }
 
 /** A rule that speaks of `oldSelf` applies to updates only; the API server sees that by itself. */
-function validations(rules: readonly Rule[]): object {
-  return rules.length === 0
-    ? {}
-    : { 'x-kubernetes-validations': rules.map(({ rule, message }) => ({ rule, message })) };
+function validations(rules: readonly object[] = []): object {
+  return rules.length === 0 ? {} : { 'x-kubernetes-validations': rules };
 }
 
 function toSchema(schema: z.ZodObject): Schema {
@@ -121,7 +119,7 @@ function structural(union: Schema, path: string, bounded: boolean): Schema {
     throw new Error(`${path}: a CRD cannot have this union or recursion; write one object and rules`);
   }
   const { properties, items, additionalProperties, required, propertyNames: _, ...rest } = schema;
-  const out: Schema = { ...rest };
+  const out: Schema = { ...rest, ...validations(rest['x-kubernetes-validations'] as readonly object[]) };
   delete out['$schema'];
   if (typeof out['pattern'] === 'string' && /\(\?[=!<]/.test(out['pattern'])) {
     throw new Error(`${path}: the pattern has a look-around, which RE2 does not know`);
@@ -168,25 +166,15 @@ function structural(union: Schema, path: string, bounded: boolean): Schema {
   return out;
 }
 
-/**
- * Without descriptions, and messages that a longer one takes the place of: `kubectl apply` keeps a whole definition in an
- * annotation, and that of a whole cloud would not fit.
- */
+/** Without descriptions: `kubectl apply` keeps a whole definition in an annotation, and that of a whole cloud would not fit. */
 function terse({ description: _, ...schema }: Schema): Schema {
-  const rules = schema['x-kubernetes-validations'] as readonly Rule[] | undefined;
   const inside = ['items', 'additionalProperties'].filter((name) => typeof schema[name] === 'object');
   const parts = Object.entries((schema['properties'] ?? {}) as Record<string, Schema>);
   return {
     ...schema,
-    ...(rules === undefined ? {} : { 'x-kubernetes-validations': rules.map(brief) }),
     ...Object.fromEntries(inside.map((name) => [name, terse(schema[name] as Schema)])),
     ...(parts.length === 0 ? {} : { properties: Object.fromEntries(parts.map(([name, part]) => [name, terse(part)])) }),
   };
-}
-
-function brief(rule: Rule): Partial<Rule> {
-  const { message: _, ...rest } = rule;
-  return rule.messageExpression === undefined ? rule : rest;
 }
 
 function isInRule({ pattern, 'x-kubernetes-validations': rules = [] }: Schema): boolean {

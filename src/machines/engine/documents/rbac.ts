@@ -1,4 +1,4 @@
-import { Builtin, resourceName, type ResourceType } from '../../../kube/object.ts';
+import { Builtin, HTTPRoute, resourceName, type ResourceType } from '../../../kube/object.ts';
 import type { Child } from '../child.ts';
 import type { Kind } from '../kind.ts';
 import { GROUP } from '../resource.ts';
@@ -21,12 +21,19 @@ const needed: Readonly<Record<Child<unknown>['verb'], readonly string[]>> = {
   claim: ['get', 'list', 'watch', 'create', 'patch', 'delete'],
 };
 
-/** Workloads are deleted to be made again with a larger volume, and before their data goes; budgets with the second Pod. */
+/**
+ * Workloads are deleted to be made again with a larger volume, and before their data goes; budgets with the second Pod; what
+ * leads in from outside as another way is asked for.
+ */
 const deletable: readonly string[] = [
   Builtin.Deployment,
   Builtin.StatefulSet,
   Builtin.DaemonSet,
   Builtin.PodDisruptionBudget,
+  Builtin.Service,
+  Builtin.NetworkPolicy,
+  HTTPRoute,
+  Builtin.Ingress,
 ].map(resourceName);
 
 const order = ['get', 'list', 'watch', 'create', 'update', 'patch', 'delete'];

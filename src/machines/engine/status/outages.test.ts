@@ -44,6 +44,18 @@ describe('an outage', () => {
     expect(outagesAfter([], moment(900, 800, { fact }))).toHaveLength(1);
   });
 
+  it('is over as it serves again, though the change that broke it off goes on', () => {
+    const serving = { is: true, reason: 'Serving', message: 'm', since: start + 130_000 };
+    const fact = { reason: 'RollingOut', message: 'm', by, rolling: true };
+    expect(outagesAfter([noted], moment(300, 200, { fact, serving }))).toEqual([{ ...noted, until: time(130) }]);
+  });
+
+  it('began as it stopped to serve, however long a change had been on its way', () => {
+    const serving = { is: false, reason: 'r', message: 'm', since: start + 800_000 };
+    const found = outagesAfter([], moment(820, 700, { serving }));
+    expect(found).toEqual([{ ...noted, from: time(800) }]);
+  });
+
   it('tells that it went on serving, and no more once it did not', () => {
     const serving = { is: true, reason: 'Serving', message: 'm' };
     expect(outagesAfter([], moment(150, 50, { serving }))).toEqual([]);

@@ -48,7 +48,7 @@ export function notedAt(outages: readonly Outage[], moment: Moment): number | un
   // Nobody is to mend what goes with its namespace.
   if (fact?.reason === 'NamespaceTerminating') return undefined;
   if (fact?.lost === true) return now;
-  if (serving.is && fact?.rolling === true) return undefined;
+  if (isPlanned(moment)) return undefined;
   return beginOf(moment, since) + (serving.is ? briefWhileServingMs : briefMs);
 }
 
@@ -58,7 +58,7 @@ export function outagesAfter(known: readonly Outage[], moment: Moment): readonly
   const before = open === undefined ? known : known.slice(0, -1);
   const { isDegraded, now, serving } = moment;
   if (open !== undefined) {
-    if (isDegraded) return [...before, wentOn(open, moment)];
+    if (isDegraded && (open.served === true || !isPlanned(moment))) return [...before, wentOn(open, moment)];
     const from = open.from === undefined ? 0 : Date.parse(open.from);
     const until = serving.since !== undefined && serving.since > from ? Math.min(serving.since, now) : now;
     return [...before, { ...open, until: timeOf(until) }];
@@ -66,6 +66,11 @@ export function outagesAfter(known: readonly Outage[], moment: Moment): readonly
   if (!isDegraded) return moment.wasReady ? withUnseen(known, moment) : known;
   const at = notedAt(known, moment);
   return at === undefined || at > now ? known : begun(known, moment);
+}
+
+/** It serves, and is not Ready for a change that was asked for. */
+function isPlanned({ serving, fact }: Moment): boolean {
+  return serving.is && fact?.rolling === true && fact.lost !== true;
 }
 
 function openOf(outages: readonly Outage[]): Outage | undefined {
@@ -120,9 +125,10 @@ function decidedBy({ fact, self }: Moment): Pick<Outage, 'kind' | 'name' | 'reas
   return { kind, name, reason: fact?.reason ?? 'Degraded', message: short(fact?.message ?? '', 300) };
 }
 
-/** By the object's own word, unless that is from before it was Ready. */
+/** By the object's own word, unless that is from before it was Ready; it may have served on for a while. */
 function beginOf({ fact, serving, servedSince }: Moment, since: string): number {
   const seen = Date.parse(since);
+  if (!serving.is && serving.since !== undefined && serving.since > seen) return serving.since;
   const said = (serving.is ? undefined : serving.since) ?? fact?.since;
   return said === undefined || said > seen || (servedSince !== undefined && said < servedSince) ? seen : said;
 }

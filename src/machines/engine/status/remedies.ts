@@ -87,6 +87,26 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   },
   ProgressDeadlineExceeded: { about: 'The new Pods do not come up: the Events say why.', commands: [describe] },
 
+  // The way in
+  KindMissing: {
+    isForPeople: true,
+    about:
+      'The cluster has no such kind of object: install what brings it, such as Gateway API, or ask for another way in. It is looked for twice a minute.',
+    commands: ['kubectl api-resources', edit],
+    more: 'public-endpoints.md',
+  },
+  RouteNotAccepted: {
+    about:
+      'Users are not let in by this route yet: the sentence says why. Its Gateway has to be there, with a controller, and a listener that allows routes of this namespace and has these hosts.',
+    commands: [describe, 'kubectl get gateways -A', edit],
+    more: 'public-endpoints.md',
+  },
+  AddressPending: {
+    about: 'The cluster gives this Service no address: it needs somebody who does, such as MetalLB or that of a cloud.',
+    commands: [describe, edit],
+    more: 'public-endpoints.md',
+  },
+
   // Jobs
   JobFailed: {
     about: 'A Job has failed and is tried again: read what it said, mend that, and do not wait.',
@@ -127,7 +147,9 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   },
   ReleaseRefused: {
     isForPeople: true,
-    about: 'The image is of an unknown release, or older than the data that it would read: name another.',
+    about:
+      'The image is of an unknown release, older than the data that it would read, or too far from it: name another.',
+    more: 'upgrade.md',
     commands: [edit],
   },
   DependencyNotReady: {

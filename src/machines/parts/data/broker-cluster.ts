@@ -99,33 +99,45 @@ export function brokerFiles(): Files {
 
 /**
  * The list of members is read by those that have no data yet. One that has lost its volume is a stranger to the others by
- * its own name, until one of them has forgotten it.
+ * its own name, until one of them has forgotten it. The last one leaves first, and those that cannot take their leave are
+ * forgotten before: a dead one would count as half of the cluster once two are left.
  */
 const startScript = `set -eu
 export PATH=/usr/lib/rabbitmq/bin:$PATH
-name=\${HOSTNAME%-*} own=\${HOSTNAME##*-}
+name=\${HOSTNAME%-*} own=\${HOSTNAME##*-} data=/var/lib/rabbitmq/mnesia/rabbit@$HOSTNAME left=/var/lib/rabbitmq/left
 count() { cat /etc/rabbitmq-members/count; }
-until [ "$own" -lt "$(count)" ]; do sleep 2; done
+if [ -e $left ]; then rm -rf "$data" $left; fi
+until [ -d "$data" ] || [ "$own" -lt "$(count)" ]; do sleep 2; done
 cat /etc/rabbitmq/rabbitmq.conf /etc/rabbitmq/cluster.conf >/tmp/rabbitmq.conf
 for ((i = 0; i < $(count); i++)); do
   echo "cluster_formation.classic_config.nodes.$((i + 1)) = rabbit@$name-$i" >>/tmp/rabbitmq.conf
-  if [ ! -d "/var/lib/rabbitmq/mnesia/rabbit@$HOSTNAME" ] && [ $i != "$own" ] && (exec 3<>"/dev/tcp/$name-$i/5672") 2>/dev/null; then
+  if [ ! -d "$data" ] && [ $i != "$own" ] && (exec 3<>"/dev/tcp/$name-$i/5672") 2>/dev/null; then
     rabbitmqctl -q -n "rabbit@$name-$i" forget_cluster_node "rabbit@$HOSTNAME" || true
   fi
 done
-(
-  known=$(count)
-  while [ "$own" -lt "$(count)" ]; do
-    sleep 5
-    # One that could not take its leave is forgotten when its Pod is gone: it would count as one that may come back.
-    if [ "$(count)" -lt "$known" ] && ! getent hosts "$name-$((known - 1))" >/dev/null; then
-      known=$((known - 1))
-      rabbitmqctl -q forget_cluster_node "rabbit@$name-$known" || true
-    fi
+status() { status=$(rabbitmqctl -q cluster_status --formatter json); }
+nodes() { grep -o "\\"$1\\":[^]]*" <<<"$status" | grep -o "@$name-[0-9]*" | sort; }
+# Forgets all but the first so many, once their Pods are gone.
+has_only() {
+  for ((i = $1; i < 5; i++)); do if [ $i != "$own" ] && getent hosts "$name-$i" >/dev/null; then return 1; fi; done
+  status || return 1
+  for other in $(nodes disk_nodes); do
+    i=\${other##*-}
+    if [ "$i" != "$own" ] && [ "$i" -ge "$1" ]; then rabbitmqctl -q forget_cluster_node "rabbit$other" || return 1; fi
   done
-  # Who is one too many takes its queues and itself out of the cluster, and answers nobody from then on.
-  rabbitmq-queues -q shrink "rabbit@$HOSTNAME" --errors-only
+}
+all_run() { status && [ "$(nodes disk_nodes)" = "$(nodes running_nodes)" ]; }
+(
+  until (exec 3<>/dev/tcp/127.0.0.1/5672) 2>/dev/null; do sleep 5; done
+  known=
+  until [ "$own" -ge "\${known:-5}" ] && all_run; do
+    now=$(count)
+    if [ "$now" = "$known" ] || ! has_only "$now"; then sleep 5; else known=$now; fi
+  done
+  # Who is one too many takes its queues and itself out of the cluster, and keeps nothing with which it could come back.
+  rabbitmq-queues -q shrink "rabbit@$HOSTNAME" --errors-only || true
   until rabbitmqctl -q stop_app && rabbitmqctl -q reset; do sleep 5; done
+  touch $left; kill 1
 ) &
 exec rabbitmq-server
 `;

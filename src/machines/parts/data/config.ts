@@ -7,6 +7,7 @@ import type { Scope, SecretView } from '../../engine/scope.ts';
 import { secretsIn, type Text } from '../../engine/text.ts';
 import { applied, isLastApplied, type Unknown } from '../applied.ts';
 import { restored } from '../restored.ts';
+import { apiCertificateOf, authorityFiles, isAuthorityFile } from './encryption.ts';
 import { secretDigest } from './secret.ts';
 
 /**
@@ -60,7 +61,7 @@ export function configFiles<Spec>(part: {
   });
 }
 
-/** What the files (or those of them that are named) are made of, as one digest; changes exactly when a file or a password in it does. */
+/** What the files (or those of them that are named, and what all read) are made of, as one digest; changes exactly when a file or a password in it does. */
 export function sourceOf<Spec>(
   scope: Scope<Spec>,
   files: (scope: Scope<Spec>) => Files,
@@ -70,10 +71,15 @@ export function sourceOf<Spec>(
   const of = names.join('/');
   let source = sources.get(of);
   if (source === undefined) {
-    const read = Object.entries(made).filter(([name]) => names.length === 0 || names.includes(name));
+    const isRead = (name: string): boolean => names.length === 0 || names.includes(name) || isAuthorityFile(name);
+    const read = Object.entries(made).filter(([name]) => isRead(name));
     const digested = (part: Text[number]): unknown =>
       typeof part === 'string' ? part : [part.secret, part.key, part.as, secretDigest(scope, part)];
-    source = scope.digest(JSON.stringify(read.map(([name, text]) => [name, text.map(digested)])));
+    const { tls } = scope.cr.spec as { tls?: { mode?: string } };
+    // Programs keep the catalog that they were given, and the certificate: with others they are started anew, Pod by Pod.
+    const certificate = { secret: apiCertificateOf(scope), key: 'tls.crt' };
+    const more = tls?.mode === undefined ? [] : [tls.mode, secretDigest(scope, certificate)];
+    source = scope.digest(JSON.stringify([...read.map(([name, text]) => [name, text.map(digested)]), ...more]));
     sources.set(of, source);
   }
   return source;
@@ -87,12 +93,13 @@ interface Rendering {
 
 const renderings = new WeakMap<object, Map<unknown, Rendering>>();
 
-/** The files as they are in this scope, made once: every workload of a kind asks for them. */
+/** The files as they are in this scope, with whom their readers trust; made once: every workload of a kind asks for them. */
 function renderingOf<Spec>(scope: Scope<Spec>, files: (scope: Scope<Spec>) => Files): Rendering {
   const known = renderings.get(scope) ?? new Map<unknown, Rendering>();
   renderings.set(scope, known);
   let rendering = known.get(files);
-  if (rendering === undefined) known.set(files, (rendering = { made: files(scope), sources: new Map() }));
+  if (rendering === undefined)
+    known.set(files, (rendering = { made: { ...files(scope), ...authorityFiles(scope) }, sources: new Map() }));
   return rendering;
 }
 

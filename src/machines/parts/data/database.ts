@@ -7,6 +7,7 @@ import type { SecretRef, Text } from '../../engine/text.ts';
 import { job, jobOf, type Blocked } from '../pods/job.ts';
 import { imageOfPeer, type Mount, type Program } from '../pods/pod-spec.ts';
 import { skipped } from './clean-up.ts';
+import { authorityPath, authorityPaths, speaksTLS } from './encryption.ts';
 import { secretDigest } from './secret.ts';
 
 const mysqlUser = 42434;
@@ -17,9 +18,11 @@ export interface Database {
   readonly user: string;
   readonly names: readonly string[];
   readonly password: (as: SecretRef['as']) => SecretRef;
+  /** Whether the server speaks TLS. */
+  readonly isEncrypted: boolean;
 }
 
-interface DatabaseSpec {
+export interface DatabaseSpec {
   readonly database: { readonly secretName?: string | undefined };
 }
 
@@ -41,12 +44,14 @@ export function databaseOf<Spec extends DatabaseSpec>(scope: Scope<Spec>, plain:
       given === undefined
         ? { secret: childName(scope, 'db-password'), key: 'password', as }
         : { secret: given, key: 'password', whose: 'user', as },
+    isEncrypted: speaksTLS(scope, 'database'),
   };
 }
 
-/** `mysql+pymysql://user:password@host:3306/name`, for oslo.db. */
+/** `mysql+pymysql://user:password@host:3306/name`, for oslo.db; with whom to trust where the server speaks TLS. */
 export function connection(database: Database, name = database.names[0] ?? ''): Text {
-  return [`mysql+pymysql://${database.user}:`, database.password('url'), `@${database.host}:3306/${name}`];
+  const trust = database.isEncrypted ? `?ssl_ca=${authorityPath('database')}` : '';
+  return [`mysql+pymysql://${database.user}:`, database.password('url'), `@${database.host}:3306/${name}${trust}`];
 }
 
 /**
@@ -237,8 +242,10 @@ function sqlProgram<Spec extends DatabaseSpec>(
   const mounts: Mount[] = [
     { at: '/etc/database/admin.cnf', secret: `${peer.name}-config`, file: 'admin.cnf' },
     { at: `/etc/database/${file}`, secret: childName(scope, 'config'), file },
+    ...Object.entries(authorityPaths(scope)).map(([at, file]) => ({ at, secret: childName(scope, 'config'), file })),
     { at: '/tmp', empty: true },
   ];
+  const trust = speaksTLS(scope, 'database') ? [`--ssl-ca=${authorityPath('database')}`] : [];
   return {
     name,
     image: imageOfPeer(scope, 'database', 'mariadb-server'),
@@ -246,6 +253,7 @@ function sqlProgram<Spec extends DatabaseSpec>(
     command: [
       'mariadb',
       '--defaults-file=/etc/database/admin.cnf',
+      ...trust,
       '--batch',
       '--execute',
       [`source /etc/database/${file}`, ...then].join('\n'),

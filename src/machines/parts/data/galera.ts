@@ -8,6 +8,7 @@ import { optional } from '../optional.ts';
 import { budget } from '../pods/budget.ts';
 import { besideImage, directPod, little, type Mount, type Program } from '../pods/pod-spec.ts';
 import { service } from '../pods/service.ts';
+import { has } from '../pods/template.ts';
 import { deployment } from '../pods/workload.ts';
 import { configFiles } from './config.ts';
 import { memberProgram } from './galera-member.ts';
@@ -139,10 +140,14 @@ export function galeraOptions(rootPassword: string): Ini {
 
 export const memberFiles: Files = { 'member.py': [memberProgram] };
 
+const program = ['python3', '/etc/mariadb/member.py'];
+/** Each member brings tables of the server's own to its version by itself. */
+const beside = ['bash', '-c', '(bash /etc/mariadb/upgrade.sh &); exec "$@"', 'bash'];
+
 /** The Pod of a member, besides what every server has. */
 export function member(scope: Of): Pick<Program, 'command' | 'env' | 'ports' | 'startup' | 'readiness' | 'liveness'> {
   return {
-    command: ['dumb-init', '--single-child', '--', 'python3', '/etc/mariadb/member.py'],
+    command: ['dumb-init', '--single-child', '--', ...(has(scope, 'upgrades its tables') ? beside : []), ...program],
     env: { MEMBERS: childName(scope, 'members') },
     ports: { mysql: 3306, galera: 4567, state: port },
     // It may wait for the others, or for a copy of all data, as long as it takes.

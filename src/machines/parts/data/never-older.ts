@@ -1,6 +1,7 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { Child, Finding } from '../../engine/child.ts';
 import type { Scope } from '../../engine/scope.ts';
+import { versionInTag } from './releases.ts';
 
 interface Server<Spec> {
   readonly image: (scope: Scope<Spec>) => string;
@@ -21,7 +22,7 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, { image, claim }: Se
   const found = child.look(scope);
   const name = claim(scope);
   const volume = scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name })?.metadata.uid;
-  const version = versionOf(image(scope));
+  const version = versionInTag(image(scope));
   if (volume === undefined || version === undefined) return found;
   const [last = '', on] = (scope.record.answers[child.id] ?? '').split(' ');
   const live = scope.lookup.get(child.type, { namespace: scope.namespace, name: child.nameIn(scope) });
@@ -35,12 +36,10 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, { image, claim }: Se
     return { ...rest, is: 'blocked', settled: live !== undefined, stalled: true, reason: 'ReleaseRefused', message };
   }
   if (found.is !== 'ready' || !hasRun(live)) return found;
-  return { ...found, learned: { ...found.learned, answers: { [child.id]: `${version} ${volume}` } } };
-}
-
-/** `2025.1` of `…/mariadb-server:2025.1-ubuntu-noble`, `11.4` of `mariadb:11.4.2`: between others data may go back. */
-function versionOf(image: string): string | undefined {
-  return /:v?([0-9]+\.[0-9]+)[^/:]*$/.exec(image.split('@')[0] ?? '')?.[1];
+  return {
+    ...found,
+    learned: { ...found.learned, answers: { ...found.learned?.answers, [child.id]: `${version} ${volume}` } },
+  };
 }
 
 /** Never where one is a release of OpenStack and the other a version of the server itself: nobody can tell. */

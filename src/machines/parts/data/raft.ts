@@ -32,9 +32,12 @@ export function raftParts<Spec>(database: Database<Spec>, isCluster: (spec: Spec
 }
 
 /** The Pod of a member, besides what a single one has. */
-export function raftMember<Spec>(database: Database<Spec>): Pick<Program, 'command' | 'startup' | 'readiness'> {
+export function raftMember<Spec>(
+  database: Database<Spec>,
+  isEncrypted: boolean,
+): Pick<Program, 'command' | 'startup' | 'readiness'> {
   return {
-    command: ['bash', '-ec', memberScript(database)],
+    command: ['bash', '-ec', memberScript(database, isEncrypted)],
     // It may wait for the others as long as it takes.
     startup: { ...isMember(database), periodSeconds: 1, failureThreshold: 86_400 },
     readiness: { ...isMember(database), periodSeconds: 5, failureThreshold: 2 },
@@ -42,10 +45,19 @@ export function raftMember<Spec>(database: Database<Spec>): Pick<Program, 'comma
 }
 
 export function raftMounts<Spec>(scope: Scope<Spec>, { id }: Database<Spec>): readonly Mount[] {
-  return [
-    { at: '/etc/ovn-members', secret: childName(scope, `${id}-members`) },
-    { at: '/etc/ovn-transport', secret: transportOf(scope) },
-  ];
+  return [{ at: '/etc/ovn-members', secret: childName(scope, `${id}-members`) }, ovnCredentials(scope)];
+}
+
+const credentials = '/etc/ovn-transport';
+
+/** Who may speak to the databases, and who they are. */
+export function ovnCredentials<Spec>(scope: Scope<Spec>): Mount {
+  return { at: credentials, secret: transportOf(scope) };
+}
+
+/** The same as options of every program of OVN, from wherever its files are. */
+export function shown(at = credentials): readonly string[] {
+  return [`--private-key=${at}/tls.key`, `--certificate=${at}/tls.crt`, `--ca-cert=${at}/ca.crt`];
 }
 
 /** It belongs to a cluster with a leader: a server that has lost the others goes on answering. */
@@ -59,19 +71,20 @@ grep -q '^Status: cluster member' <<<"$said" && ! grep -q '^Leader: unknown' <<<
  * A member joins the cluster that there is. Only the first may begin one, and only when all others have said that they know
  * of none: with a volume that was lost it would else begin a second. One that was alone becomes a cluster with what it has.
  */
-function memberScript<Spec>({ file, schema, name, port }: Database<Spec>): string {
+function memberScript<Spec>({ file, schema, name, port }: Database<Spec>, isEncrypted: boolean): string {
+  const [scheme, proof] = isEncrypted ? ['ssl', `${shown().join(' ')} `] : ['tcp', ''];
   return `file=/var/lib/openvswitch/${file}.db name=${name} run=/run/ovn/${file}_db
 set=\${HOSTNAME%-*} own=\${HOSTNAME##*-} tls=/etc/ovn-transport
 domain=$(sed -n 's/^search \\([^ ]*\\).*/\\1/p' /etc/resolv.conf)
 count() { cat /etc/ovn-members/count; }
 address() { echo "ssl:$set-$1.$set.$domain:6643"; }
 others() { for ((i = 0; i < $(count); i++)); do if [ $i != "$own" ]; then echo $i; fi; done; }
-until [ "$own" -lt "$(count)" ]; do sleep 2; done
+until [ -f "$file" ] || [ "$own" -lt "$(count)" ]; do sleep 2; done
 
 # The cluster that a member knows, or nothing; fails where it does not answer.
 cluster_of() {
   local said
-  said=$(ovsdb-client --timeout=3 --no-headings --format=csv --data=bare dump "tcp:$set-$1.$set.$domain:${port}" _Server Database cid name) || return 1
+  said=$(ovsdb-client ${proof}--timeout=3 --no-headings --format=csv --data=bare dump "${scheme}:$set-$1.$set.$domain:${port}" _Server Database cid name) || return 1
   sed -n "s/^00000000-0000-0000-0000-000000000000,//; s/,$name\\$//p" <<<"$said"
 }
 is_known() { for other in $(others); do [ -z "$(cluster_of "$other" 2>/dev/null)" ] || return 0; done; return 1; }
@@ -96,30 +109,32 @@ until [ -f "$file" ]; do
 done
 
 ctl() { ovs-appctl -t "$run.ctl" "$@"; }
+# Whom the cluster counts besides this one, each by its ID and its number.
+counted() { ctl cluster/status "$name" | sed -n "/(self)/d; s/^ *\\([0-9a-f]*\\) (.* at ssl:$set-\\([0-9]*\\)\\..*/\\1 \\2/p"; }
+is_there() { [ "$1" -lt "$(count)" ] || getent hosts "$set-$1.$set.$domain" >/dev/null; }
+# What is left of one that lost its volume, and who could not take its leave before its Pod was gone, would count for ever.
 forget() {
-  ctl cluster/status "$name" | grep -F "$(address "$1"))" | grep -v '(self)' | while read -r id _; do ctl cluster/kick "$name" "$id"; done
+  counted | while read -r id other; do
+    # The number may be told late, and a name be known late.
+    if [ "$other" != "$own" ] && { is_there "$other" || { sleep 30; is_there "$other"; }; }; then continue; fi
+    ctl cluster/kick "$name" "$id"
+  done
+}
+# The last one first, and only while all who stay answer: of two that are left, one that is dead would take the cluster with it.
+may_leave() {
+  [ "$own" -ge "$(count)" ] && stay=$(counted) || return 1
+  while read -r _ other; do [ "$other" -lt "$own" ] && [ -n "$(cluster_of "$other")" ] || return 1; done <<<"$stay"
 }
 (
-  set +e
+  set +e -o pipefail
   until ctl cluster/status "$name" 2>/dev/null | grep -q 'Status: cluster member'; do sleep 1; done
-  # What is left of one that lost its volume has its address, and would count for ever.
-  forget "$own"
   if [ "$(ovsdb-client needs-conversion "unix:$run.sock" ${schema})" = yes ]; then ovsdb-client convert "unix:$run.sock" ${schema}; fi
-  known=$(count)
-  while [ "$own" -lt "$(count)" ]; do
-    sleep 5
-    # So would one that could not take its leave before its Pod was gone.
-    if [ "$(count)" -lt "$known" ] && ! getent hosts "$set-$((known - 1)).$set.$domain" >/dev/null; then
-      known=$((known - 1))
-      forget "$known"
-    fi
-  done
-  # Who is one too many takes its leave, and keeps nothing with which it could come back.
-  ctl cluster/leave "$name"
-  ovsdb-client --timeout=60 wait "unix:$run.sock" "$name" removed
-  rm -f "$file"; kill 1
+  until forget; may_leave; do sleep 5; done
+  # It keeps nothing with which it could come back.
+  until ctl cluster/leave "$name"; ovsdb-client --timeout=60 wait "unix:$run.sock" "$name" removed; do sleep 1; done
+  rm -f "$file"; ctl exit
 ) &
-exec ovsdb-server -vconsole:info --pidfile=$run.pid --unixctl=$run.ctl --remote=punix:$run.sock --remote=ptcp:${port}:0.0.0.0 \\
+exec ovsdb-server -vconsole:info --pidfile=$run.pid --unixctl=$run.ctl --remote=punix:$run.sock --remote=p${scheme}:${port}:0.0.0.0 \\
   --private-key=$tls/tls.key --certificate=$tls/tls.crt --ca-cert=$tls/ca.crt "$file"
 `;
 }

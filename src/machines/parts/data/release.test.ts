@@ -11,6 +11,9 @@ describe('refusedRelease', () => {
     { have: '2025.1', image: 'k:2025.1-y' },
     { have: '2025.1', image: 'k@sha256:00' },
     { have: '', image: 'k:2025.1' },
+    { have: '2025.1', image: 'k:2025.2' },
+    { have: '2025.1', image: 'k:2026.1' },
+    { have: '2025.2', image: 'k:2026.1' },
   ])('lets $image be rolled out on "$have"', ({ have, image }) => {
     expect(refusedRelease(scope(image, have), image)).toBeUndefined();
   });
@@ -19,9 +22,9 @@ describe('refusedRelease', () => {
     { have: undefined, image: 'k:2024.1', said: 'release 2024.1 of image k:2024.1 is not known' },
     { have: undefined, image: 'k:2030.1', said: 'release 2030.1' },
     { have: undefined, image: 'k@sha256:00', release: '2024.2', said: 'release 2024.2' },
-    { have: '2025.2', image: 'k:2025.1', said: 'the database is at release 2025.2; going back' },
-    { have: '2025.1', image: 'k:2026.1', said: 'this version upgrades none to 2026.1' },
-    { have: '2025.1', image: 'k@sha256:00', release: '2026.1', said: 'set spec.release to 2025.1' },
+    { have: '2025.2', image: 'k:2025.1', said: 'the database is at release 2025.2, with which programs of 2025.1' },
+    { have: '2025.1', image: 'k:2026.2', said: 'no way to 2026.2 at once; set spec.release to 2025.2 or 2026.1 first' },
+    { have: '2025.2', image: 'k@sha256:00', release: '2026.2', said: 'set spec.release to 2026.1 first' },
   ])('refuses $image on $have', ({ have, image, release, said }) => {
     const blocked = refusedRelease(scope(image, have, release), image)?.blocked;
     expect(blocked).toMatchObject({ stalled: true, reason: 'ReleaseRefused', by: { kind: 'Keystone', name: 'a' } });

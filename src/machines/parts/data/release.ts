@@ -1,6 +1,6 @@
 import type { Scope } from '../../engine/scope.ts';
 import type { Blocked } from '../pods/job.ts';
-import { releaseFor, releaseOn, releases, type Imaged } from './releases.ts';
+import { releaseFor, releaseOn, releases, releasesAfter, type Imaged } from './releases.ts';
 
 /** Why the image of this resource may not be rolled out on the recorded schema; undefined when it may. */
 export function refusedRelease<Spec extends Imaged>(scope: Scope<Spec>, image: string): Blocked | undefined {
@@ -13,10 +13,13 @@ export function refusedRelease<Spec extends Imaged>(scope: Scope<Spec>, image: s
     return refuse(`release ${wanted} of image ${image} is not known to this operator (it knows ${known})`);
   }
   if (have === undefined || wanted === have) return undefined;
+  if (wanted < have)
+    return refuse(
+      `the database is at release ${have}, with which programs of ${wanted} (image ${image}) do not work; set spec.release to ${have}. The way to ${wanted} is a copy of the databases from then, in a new cloud`,
+    );
+  const next = releasesAfter(have);
+  if (next.includes(wanted)) return undefined;
   return refuse(
-    wanted < have
-      ? `the database is at release ${have}; going back to ${wanted} (image ${image}) would break it`
-      : `the database is at release ${have}, and this version upgrades none to ${wanted} (image ${image}); ` +
-          `set spec.release to ${have}, and make a new cloud for ${wanted}`,
+    `from release ${have} there is no way to ${wanted} at once; set spec.release to ${next.join(' or ')} first`,
   );
 }

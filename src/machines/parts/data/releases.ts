@@ -1,3 +1,4 @@
+import type { KubeObject } from '../../../kube/object.ts';
 import type { Ledger } from '../../engine/ledger.ts';
 import type { Scope } from '../../engine/scope.ts';
 
@@ -11,7 +12,16 @@ export interface Release {
   readonly python: string;
   /** What Kolla publishes its images for: the `DEFAULT_BASE_TAGS` of its branch. Undefined where nobody has looked. */
   readonly bases?: readonly string[];
+  /**
+   * Older releases whose programs do their work on the schemas of this one, and of which services: these go back to them as
+   * they are. `npm run test:schemas` runs each.
+   */
+  readonly readBy?: Readonly<Record<string, readonly string[]>>;
+  /** Services whose schemas lose something on the way here that those before it read. Of the releases below none do. */
+  readonly takesAway?: readonly string[];
 }
+
+const ofCloud = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
 
 /** Releases whose schemas, programs and options this version knows, oldest first. */
 export const releases: Readonly<Record<string, Release>> = {
@@ -26,19 +36,43 @@ export const releases: Readonly<Record<string, Release>> = {
     oldestComputes: '2025.1',
     python: '3.10',
     bases: ['debian-bookworm', 'rocky-10', 'ubuntu-noble'],
+    readBy: { '2025.1': ofCloud },
   },
   '2026.1': {
     slurp: true,
     oldestComputes: '2025.1',
     python: '3.10',
     bases: ['debian-trixie', 'rocky-10', 'ubuntu-noble'],
+    readBy: { '2025.1': ofCloud, '2025.2': ofCloud },
   },
-  '2026.2': { slurp: false, oldestComputes: '2026.1', python: '3.11' },
+  '2026.2': { slurp: false, oldestComputes: '2026.1', python: '3.11', readBy: { '2026.1': ofCloud } },
 };
 
 /** Of what a new cloud is: the newest release that is supported for long and whose published images are known. */
 export const standardRelease =
   Object.keys(releases).findLast((name) => releases[name]?.slurp === true && releases[name].bases !== undefined) ?? '';
+
+/**
+ * Releases to which data of this one may be brought: the next one, and from one that is supported for long the next such.
+ * Newest last.
+ */
+export function releasesAfter(have: string): readonly string[] {
+  const names = Object.keys(releases);
+  const after = names.slice(names.indexOf(have) + 1);
+  const isLong = (name: string): boolean => releases[name]?.slurp === true;
+  const skip = isLong(have) ? after.find(isLong) : undefined;
+  return after.filter((name, index) => index === 0 || name === skip);
+}
+
+/** Whether a service of this release works on the schema of that one, which is newer. */
+export function reads(kind: string, release: string, schema: string): boolean {
+  return releases[schema]?.readBy?.[release]?.includes(kind) === true;
+}
+
+/** Whether the schema of a service has to lose something once all of it is of this release. */
+export function takesAway(kind: string, release: string): boolean {
+  return releases[release]?.takesAway?.includes(kind) === true;
+}
 
 /** What says by which images a resource runs. */
 export interface Imaged {
@@ -57,6 +91,11 @@ export function releaseInTag(image = ''): string | undefined {
   return /^([0-9]{4}\.[0-9])(?![0-9])/.exec(tag)?.[1];
 }
 
+/** `2025.1` of `…/mariadb-server:2025.1-ubuntu-noble`, `11.4` of `mariadb:11.4.2`: between others data may go back. */
+export function versionInTag(image: string): string | undefined {
+  return /:v?([0-9]+\.[0-9]+)[^/:]*$/.exec(image.split('@')[0] ?? '')?.[1];
+}
+
 /**
  * Which release a resource is of: what its spec says by word or by image; else the one that it has; else, where it is new,
  * the standard. So a newer standard moves nothing that exists.
@@ -71,6 +110,11 @@ export function releaseOfPeer<Spec>(scope: Scope<Spec>, use: string): string {
   const { object } = scope.peer(use);
   if (object === undefined) return newRelease(scope);
   return chosen((object['spec'] ?? {}) as Imaged) ?? inAny(scope.ran(object)) ?? newRelease(scope);
+}
+
+/** What the spec of a live resource names. */
+export function releaseSaid(live: KubeObject | undefined): string | undefined {
+  return ((live?.['spec'] ?? {}) as Imaged).release;
 }
 
 /** Of the schema; undefined where none is known, or the data was replaced. */

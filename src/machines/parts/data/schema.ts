@@ -1,30 +1,174 @@
-import type { Child } from '../../engine/child.ts';
-import type { Lesson } from '../../engine/ledger.ts';
-import type { Scope } from '../../engine/scope.ts';
-import { job } from '../pods/job.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import type { Child, Finding } from '../../engine/child.ts';
+import { bareKey, isOutlived, keyText, parseKey, type Key, type Lesson } from '../../engine/ledger.ts';
+import { isOwn, objectFor } from '../../engine/ownership.ts';
+import { childName, type Scope } from '../../engine/scope.ts';
+import { optional } from '../optional.ts';
+import { courseOf, isBlocked, job, jobOf, waiting, type Blocked } from '../pods/job.ts';
+import { replaced } from '../pods/job-failure.ts';
 import type { Program } from '../pods/pod-spec.ts';
-import { onDatabase, trustedIdentity } from './database.ts';
+import { podsOf } from '../pods/pods.ts';
+import { databaseOf, onDatabase, trustedIdentity, type DatabaseSpec } from './database.ts';
+import { fromTheBeginning } from './first-schema.ts';
 import { refusedRelease } from './release.ts';
-import { releaseFor, type Imaged } from './releases.ts';
+import { reads, releaseFor, releaseOn, takesAway, type Imaged } from './releases.ts';
+
+const id = 'db-sync';
+
+/** Where a schema comes to a release that takes something away: before the Pods of that release, and after them. */
+export type Phase = 'expand' | 'contract';
+
+export interface Schema<Spec> {
+  readonly image: (scope: Scope<Spec>) => string;
+  /** Makes the schema, or brings it to the release of the image; by one phase where one is given. */
+  readonly program: (scope: Scope<Spec>, phase?: Phase) => Omit<Program, 'name' | 'image'>;
+  readonly plain?: readonly string[] | undefined;
+  /** The service's `…-status`, which knows what has to be done before an upgrade. */
+  readonly status: () => readonly string[];
+  /**
+   * Deployments and their images, of services that refuse to start once one of them was of a later release: there is a way
+   * back until the first is replaced.
+   */
+  readonly counts?: (scope: Scope<Spec>) => Readonly<Record<string, string>>;
+}
 
 /**
- * Job `-db-sync`: brings the schema to that of the image, once for each image and database. It never goes back to an
- * older release, and teaches the one it came to.
+ * Job `-db-sync`: brings the schema to that of the image, once for each image and database. Before it comes to another
+ * release, the service's own check has to pass. On the way back it does not run: what reads the newer schema works on that.
  */
-export function schemaJob<Spec extends Imaged>(part: {
-  readonly image: (scope: Scope<Spec>) => string;
-  readonly program: (scope: Scope<Spec>) => Omit<Program, 'name' | 'image'>;
-}): Child<Spec> {
-  return job<Spec>({
-    id: 'db-sync',
+export function schemaJob<Spec extends Imaged & DatabaseSpec>(part: Schema<Spec>): Child<Spec> {
+  const isUpgrade = (scope: Scope<Spec>): boolean => {
+    const have = releaseOn(scope.record);
+    return have !== undefined && have !== releaseFor(scope);
+  };
+  const child = job<Spec>({
+    id,
+    alone: onDatabase,
+    key: (scope) => {
+      const key = dataKey(scope, id, part.image(scope));
+      return isBlocked(key) ? key : (refusedRelease(scope, part.image(scope)) ?? key);
+    },
+    program: (scope) => {
+      const isFirst = !isUpgrade(scope);
+      const phase = !isFirst && takesAway(scope.kind, releaseFor(scope)) ? 'expand' : undefined;
+      const program = { name: id, image: part.image(scope), ...part.program(scope, phase) };
+      return fromTheBeginning(databaseOf(scope, part.plain), program, isFirst ? [] : part.status());
+    },
+    learn: (scope): Lesson => ({ release: releaseFor(scope), answers: { [id]: undefined } }),
+  });
+  return {
+    ...child,
+    look: (scope) => {
+      const found = newerSchema(scope, child, part) ?? withoutNote(scope, child.look(scope));
+      if (found.due?.verb !== 'create' || !isUpgrade(scope)) return found;
+      // From here on the schema may be of either release.
+      const noted = { ...found.due.noted, answers: { [id]: releaseFor(scope) } };
+      return { ...found, due: { ...found.due, noted } };
+    },
+  };
+}
+
+/** It has run: that it was about to comes back with an older status, and would be taken for another upgrade. */
+function withoutNote<Spec>({ record }: Scope<Spec>, found: Finding): Finding {
+  if (found.is !== 'ready' || record.answers[id] === undefined) return found;
+  return { ...found, learned: { ...found.learned, answers: { ...found.learned?.answers, [id]: undefined } } };
+}
+
+const contractID = 'db-contract';
+const isLeaving = ({ metadata }: KubeObject): boolean => metadata.deletionTimestamp !== undefined;
+
+/**
+ * Job `-db-contract`: takes away what only Pods of the release before read, once all that runs is of this one. From then on
+ * there is no way back. Most releases take nothing away.
+ */
+export function contractJob<Spec extends Imaged & DatabaseSpec>(
+  part: Schema<Spec>,
+  running: readonly Child<Spec>[],
+): Child<Spec> {
+  const child = job<Spec>({
+    id: contractID,
     alone: onDatabase,
     key: (scope) => {
       const database = trustedIdentity(scope);
-      if (typeof database !== 'string') return database;
-      const image = part.image(scope);
-      return refusedRelease(scope, image) ?? { image, database };
+      return typeof database === 'string' ? { release: releaseFor(scope), database } : database;
     },
-    program: (scope) => ({ name: 'db-sync', image: part.image(scope), ...part.program(scope) }),
-    learn: (scope): Lesson => ({ release: releaseFor(scope) }),
+    program: (scope) => ({ name: contractID, image: part.image(scope), ...part.program(scope, 'contract') }),
   });
+  const inTurn: Child<Spec> = {
+    ...child,
+    look: (scope) => {
+      const open = running.map((each) => each.look(scope)).find(({ settled }) => !settled)?.by;
+      // A rollout is complete while Pods of before still answer what they were asked.
+      const leaving = running.flatMap(({ id: of }) => podsOf(scope, of)).find(isLeaving);
+      if (open === undefined && leaving === undefined) return child.look(scope);
+      const by = { kind: 'Job', name: child.nameIn(scope) };
+      const [kind, name] = open === undefined ? ['Pod', leaving?.metadata.name] : [open.kind, open.name];
+      return waiting(by, `Job/${by.name} waits for ${kind}/${name}`, 'Waiting');
+    },
+  };
+  return optional(inTurn, (scope) => {
+    if (takesAway(scope.kind, releaseFor(scope))) return undefined;
+    return { reason: 'NotNeeded', message: 'this release takes nothing away from the schema' };
+  });
+}
+
+/** What a run of this Job stands for that brings data to an image; on data of a newer release the last one stands. */
+export function dataKey<Spec extends Imaged & DatabaseSpec>(
+  scope: Scope<Spec>,
+  job: string,
+  image: string,
+): Key | Blocked {
+  const database = trustedIdentity(scope);
+  if (typeof database !== 'string') return database;
+  const last = scope.record.jobs[job];
+  const isBehind = releaseFor(scope) < (releaseOn(scope.record) ?? '');
+  return isBehind && last !== undefined ? { ...bareKey(last), database } : { image, database };
+}
+
+function isReplaced<Spec>(scope: Scope<Spec>, deployment: string, image: string): boolean {
+  const live = scope.lookup.get(Builtin.Deployment, { namespace: scope.namespace, name: childName(scope, deployment) });
+  const { template } = (live?.['spec'] ?? {}) as { template?: { spec?: { containers?: { image?: string }[] } } };
+  return template?.spec?.containers?.some((container) => container.image !== image) === true;
+}
+
+/**
+ * What there is to do where a schema is newer than the release that is wanted, or may be on its way there: nothing, if the
+ * programs of that release read it. Their own schema programs do not even know where it is.
+ */
+function newerSchema<Spec extends Imaged & DatabaseSpec>(
+  scope: Scope<Spec>,
+  child: Child<Spec>,
+  part: Schema<Spec>,
+): Finding | undefined {
+  const { jobs, answers } = scope.record;
+  const last = jobs[id];
+  const have = releaseOn(scope.record);
+  if (last === undefined || have === undefined || isOutlived(last)) return undefined;
+  const wanted = releaseFor(scope);
+  const newest = answers[id] ?? have;
+  if (!reads(scope.kind, wanted, newest) || jobs[contractID]?.['release'] === newest) return undefined;
+  if (trustedIdentity(scope) !== last['database']) return undefined;
+  if (Object.entries(part.counts?.(scope) ?? {}).some(([of, image]) => isReplaced(scope, of, image))) return undefined;
+  const by = { kind: 'Job', name: childName(scope, id) };
+  const live = jobOf(scope, id);
+  const ran = parseKey(live?.metadata.annotations?.[Annotation.key]);
+  const isOther = ran !== undefined && keyText(ran) !== keyText(bareKey(last));
+  if (live !== undefined && isOther && isOwn(live, objectFor(scope, child, id))) {
+    const pods = podsOf(scope, id);
+    const course = courseOf(live, pods);
+    if (course === 'done') {
+      const learned = { release: newest, answers: { [id]: undefined }, jobs: { [id]: ran } };
+      const message = `Job/${by.name} has brought the schema to release ${newest} in the meantime`;
+      return { is: 'lost', settled: false, reason: 'Overtaken', message, by, learned };
+    }
+    if (course === 'at work')
+      return waiting(by, `Job/${by.name} still brings the schema to release ${newest}`, 'OldRunActive');
+    if (course === 'not begun' && live.metadata.deletionTimestamp === undefined) {
+      const why = `release ${wanted} is wanted again`;
+      return { ...waiting(by, `Job/${by.name} does not have to run: ${why}`, 'KeyChanged'), ...replaced(live, why) };
+    }
+  }
+  const message = `the schema stays at release ${newest}, on which programs of ${wanted} work`;
+  return { is: 'ready', settled: true, reason: 'Succeeded', message, by };
 }

@@ -14,7 +14,7 @@ export function password(length: number): Generator {
 
 interface Generated<Spec> {
   readonly id: string;
-  readonly keys: Generators | ((spec: Spec) => Generators);
+  readonly keys: Generators | ((spec: Spec, scope: Scope<Spec>) => Generators);
   /** Not wanted with this spec: the user gave a Secret instead. */
   readonly unless?: (spec: Spec) => boolean;
   /**
@@ -24,6 +24,8 @@ interface Generated<Spec> {
   readonly irreplaceable?: (scope: Scope<Spec>) => string | undefined;
   /** Data is encrypted with it: another value that somebody writes is not taken over before a person has said that it is right. */
   readonly seals?: true;
+  /** Whether it was made by something that is another by now: then it is made anew. */
+  readonly isStale?: (scope: Scope<Spec>, live: SecretView) => boolean;
   /** What to write in `openstack.k8s.io/rotate`, and, where it also goes by the clock, every how many hours. */
   readonly rotate?: {
     readonly as: string;
@@ -58,7 +60,7 @@ function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: C
   if (part.unless?.(scope.cr.spec) === true) {
     return { is: 'ready', settled: true, reason: 'NotNeeded', message: `Secret/${name} is not needed`, by };
   }
-  const keys = typeof part.keys === 'function' ? part.keys(scope.cr.spec) : part.keys;
+  const keys = typeof part.keys === 'function' ? part.keys(scope.cr.spec, scope) : part.keys;
   const object = objectFor(scope, child, child.id);
   const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) as SecretView | undefined;
   if (live === undefined) {
@@ -119,7 +121,9 @@ function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: C
       `back from a backup, or, if this one is right, annotate Secret/${name} with ${Annotation.handOverTo}: ${self}`;
     return { is: 'failed', settled: true, stalled: true, reason: 'KeyReplaced', message, by };
   }
-  const rotation = rotationDue(scope, part, keys, live, name);
+  const rotation: Partial<Finding> | undefined = part.isStale?.(scope, live)
+    ? { due: rotationOf(scope, live, keys, 'what it was made by is another one') }
+    : rotationDue(scope, part, keys, live);
   const why = differenceIn(live, object);
   const additions = additionsIn(live, object);
   const uid = live.metadata.uid ?? '';
@@ -200,7 +204,6 @@ function rotationDue<Spec>(
   part: Generated<Spec>,
   keys: Generators,
   live: SecretView,
-  name: string,
 ): Partial<Finding> | undefined {
   const { rotate } = part;
   if (rotate === undefined) return undefined;
@@ -222,21 +225,17 @@ function rotationDue<Spec>(
     return { learned: { handled: { rotate: asked } }, notes: [note] };
   }
   if (!byHand && !(scope.now >= next)) return Number.isFinite(next) ? { wakeAt: next } : undefined;
+  const some = Object.entries(keys).filter(([key]) => rotate.keys?.includes(key) !== false);
+  const why = byHand ? `asked for by ${Annotation.rotate}` : `every ${interval / 3_600_000} h`;
   return {
-    due: {
-      verb: 'rotate',
-      type: Builtin.Secret,
-      ref: { namespace: scope.namespace, name },
-      uid: live.metadata.uid ?? '',
-      keys:
-        rotate.keys === undefined
-          ? keys
-          : Object.fromEntries(Object.entries(keys).filter(([key]) => rotate.keys?.includes(key))),
-      at: new Date(scope.now).toISOString(),
-      ...(byHand ? { nonce: asked } : {}),
-      why: byHand ? `asked for by ${Annotation.rotate}` : `every ${interval / 3_600_000} h`,
-    },
+    due: { ...rotationOf(scope, live, Object.fromEntries(some), why), ...(byHand ? { nonce: asked } : {}) },
   };
+}
+
+function rotationOf<Spec>({ namespace, now }: Scope<Spec>, { metadata }: SecretView, keys: Generators, why: string) {
+  const { name, uid = '' } = metadata;
+  const at = new Date(now).toISOString();
+  return { verb: 'rotate', type: Builtin.Secret, ref: { namespace, name }, uid, keys, at, why } as const;
 }
 
 /** A Secret that the user made; it has none of our labels and is watched by name. Undefined: none was named. */

@@ -4,6 +4,7 @@ import { digest, live, scopeWith } from '../../../../test/support/scope.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { fill } from '../../engine/text.ts';
 import { neutron } from '../../neutron.ts';
+import { ovnFiles, ovnPaths, ovnSection } from '../openstack/ovn-client.ts';
 import { metadataAgentFiles, type NeutronSpec } from './neutron-node.ts';
 
 const network = live(Builtin.Service, 'mariadb', {
@@ -32,10 +33,9 @@ function podOf(spec: object = {}): V1PodSpec {
 
 const agentIni = (spec: object = {}): string =>
   fill(
-    metadataAgentFiles(
-      scope(spec) as unknown as Parameters<typeof metadataAgentFiles<NeutronSpec>>[0],
-      'tcp:10.96.0.7:6642',
-    )['neutron_ovn_metadata_agent.ini'] ?? [],
+    metadataAgentFiles(scope(spec) as unknown as Parameters<typeof metadataAgentFiles<NeutronSpec>>[0])[
+      'neutron_ovn_metadata_agent.ini'
+    ] ?? [],
     ({ secret, key }) => `<${secret}/${key}>`,
   );
 
@@ -48,6 +48,17 @@ describe('the metadata agent on a node', () => {
     expect(text.match(/<.*?>/g)).toHaveLength(1);
     const files = podOf().volumes?.flatMap(({ secret }) => secret?.items ?? []);
     expect(files?.map(({ key }) => key)).toEqual(['neutron-ovn-metadata-agent.json', 'neutron_ovn_metadata_agent.ini']);
+  });
+
+  it('shows a southbound database that asks for it who it is', () => {
+    const given = { name: 'ovn', southboundDBAddresses: 'ssl:10.96.0.7:6642' };
+    expect(ovnSection(given, 'sb')).toEqual({
+      ovn_sb_connection: 'ssl:10.96.0.7:6642',
+      ovn_sb_private_key: '/etc/openstack/ovn/tls.key',
+      ovn_sb_certificate: '/etc/openstack/ovn/tls.crt',
+      ovn_sb_ca_cert: '/etc/openstack/ovn/ca.crt',
+    });
+    expect(Object.keys(ovnFiles(given))).toEqual(Object.values(ovnPaths(given)));
   });
 
   it('comes after the node has been told which bridge leads outside', () => {

@@ -1,10 +1,15 @@
 import type { Child, Files } from '../../engine/child.ts';
 import type { Scope } from '../../engine/scope.ts';
 import { ini } from '../../engine/text.ts';
+import { tlsPort } from '../../engine/reached.ts';
 import type { Unknown } from '../applied.ts';
 import { sourceOf } from '../data/config.ts';
+import { authorityPath, authorityPaths } from '../data/encryption.ts';
+import { isCalledByTLS } from '../openstack/api-tls.ts';
 import { metadataSecretOf } from '../openstack/metadata.ts';
+import { networkOf, ovnPaths, ovnSection } from '../openstack/ovn-client.ts';
 import { kollaFiles, kollaPod, type KollaProgram } from '../pods/kolla-pod.ts';
+import type { Secured } from '../spec.ts';
 import type { Imaged } from '../data/releases.ts';
 import { siblingImage } from '../pods/pod-spec.ts';
 import { daemonSet } from '../pods/workload.ts';
@@ -12,7 +17,7 @@ import { nodeLabel, nodePart } from './node-part.ts';
 import { knowDatapath, openVSwitchDB, openVSwitchRun, ovsVsctl } from './ovn-node.ts';
 
 /** What Neutron says that matters on nodes. */
-export interface NeutronSpec extends Imaged {
+export interface NeutronSpec extends Imaged, Secured {
   readonly tolerations?: readonly object[] | undefined;
   readonly externalBridge: string;
   readonly novaMetadataHost: string;
@@ -22,14 +27,22 @@ const key = 'neutron_ovn_metadata_agent.ini';
 const path = `/etc/neutron/${key}`;
 const rootwrap = 'sudo neutron-rootwrap /etc/neutron/rootwrap.conf';
 
+/** Nova's metadata API is called as Neutron's own. */
+const overTLS = {
+  nova_metadata_protocol: 'https',
+  nova_metadata_port: tlsPort(8775),
+  auth_ca_cert: authorityPath('apis'),
+};
+
 /** Files of the Secret `-config` for the metadata agent: one of its own, so that no node learns the password of the database. */
-export function metadataAgentFiles<Spec extends NeutronSpec>(scope: Scope<Spec>, southbound: string): Files {
+export function metadataAgentFiles<Spec extends NeutronSpec>(scope: Scope<Spec>): Files {
   return {
     ...kollaFiles([agent(scope)]),
     [key]: ini({
       DEFAULT: {
         use_stderr: true,
         nova_metadata_host: scope.cr.spec.novaMetadataHost,
+        ...(isCalledByTLS(scope.cr.spec) ? overTLS : {}),
         metadata_proxy_shared_secret: [
           { secret: metadataSecretOf.nameFor(scope.name), key: metadataSecretOf.key, as: 'ini' },
         ],
@@ -38,7 +51,7 @@ export function metadataAgentFiles<Spec extends NeutronSpec>(scope: Scope<Spec>,
       agent: { root_helper: rootwrap },
       privsep: { helper_command: `${rootwrap} privsep-helper` },
       ovs: { ovsdb_connection: openVSwitchDB.loopback },
-      ovn: { ovn_sb_connection: southbound },
+      ovn: ovnSection(networkOf(scope), 'sb'),
       oslo_concurrency: { lock_path: '/tmp/locks' },
     }),
   };
@@ -99,7 +112,13 @@ function agent<Spec extends NeutronSpec>(scope: Scope<Spec>): KollaProgram {
     name: 'neutron-ovn-metadata-agent',
     image: agentImage(scope),
     command: ['neutron-ovn-metadata-agent', '--config-file', path],
-    files: [{ key, dest: path, owner: 'neutron' }],
+    files: Object.entries({ [path]: key, ...ovnPaths(networkOf(scope)), ...authorityPaths(scope, 'apis') }).map(
+      ([dest, from]) => ({
+        key: from,
+        dest,
+        owner: 'neutron',
+      }),
+    ),
     owned: { '/var/lib/neutron': 'neutron:neutron' },
     // It makes network namespaces, and programs in them.
     privileged: true,

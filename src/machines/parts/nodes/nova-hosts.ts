@@ -6,6 +6,7 @@ import { isOvertaken, overtake, parseKey, type Key } from '../../engine/ledger.t
 import { childName, type Scope } from '../../engine/scope.ts';
 import { onDatabase } from '../data/database.ts';
 import { deletionOf } from '../deletion-of.ts';
+import { trustVariable } from '../openstack/api-tls.ts';
 import { identityPrelude } from '../openstack/identity-script.ts';
 import { identityUrl } from '../openstack/identity.ts';
 import { optional } from '../optional.ts';
@@ -183,6 +184,7 @@ function forgetProgram<Spec>(scope: Scope<Spec>, part: HostsPart<Spec>, hosts: r
     AUTH_URL: `${identityUrl(scope)}/v3`,
     NOVA_URL: part.url(scope),
     HOSTS: hosts.join(' '),
+    ...trustVariable(scope),
   });
   const secret = childName(scope, 'service-password');
   return {

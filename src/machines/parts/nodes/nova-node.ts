@@ -3,6 +3,7 @@ import type { Child, Files } from '../../engine/child.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import type { Ini } from '../../engine/text.ts';
 import { sourceOf } from '../data/config.ts';
+import { authorityPaths } from '../data/encryption.ts';
 import { kollaFiles, kollaPod, type KollaProgram, type NodeMount } from '../pods/kolla-pod.ts';
 import type { Imaged } from '../data/releases.ts';
 import { siblingImage } from '../pods/pod-spec.ts';
@@ -94,7 +95,7 @@ function nodes<Spec>(scope: Scope<Spec>): Record<string, string> {
 function programs<Spec extends NovaSpec>(scope: Scope<Spec>, ports: readonly number[] = []): KollaProgram[] {
   return [
     libvirt(siblingImage(scope, 'nova-api', 'nova-libvirt')),
-    novaCompute(siblingImage(scope, 'nova-api', 'nova-compute'), ports),
+    novaCompute(siblingImage(scope, 'nova-api', 'nova-compute'), ports, authorityPaths(scope, 'messaging', 'apis')),
   ];
 }
 
@@ -145,12 +146,20 @@ function libvirt(image: string): KollaProgram {
   };
 }
 
-function novaCompute(image: string, [port]: readonly number[]): KollaProgram {
+/** `trusted`: path → key of the configuration, of whom it believes. */
+function novaCompute(
+  image: string,
+  [port]: readonly number[],
+  trusted: Readonly<Record<string, string>>,
+): KollaProgram {
   return {
     name: 'nova-compute',
     image,
     command: ['nova-compute', '--config-file', '/etc/nova/nova.conf'],
-    files: [{ key: 'nova-compute.conf', dest: '/etc/nova/nova.conf', owner: 'nova' }],
+    files: [
+      { key: 'nova-compute.conf', dest: '/etc/nova/nova.conf', owner: 'nova' },
+      ...Object.entries(trusted).map(([dest, key]) => ({ key, dest, owner: 'nova' })),
+    ],
     env: {
       // As its chassis is called in OVN; a port is bound where both say the same.
       OS_DEFAULT__HOST: { of: 'spec.nodeName' },

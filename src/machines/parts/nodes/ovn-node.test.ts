@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
-import { live, scopeWith } from '../../../../test/support/scope.ts';
+import { digest, live, scopeWith } from '../../../../test/support/scope.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { Finding } from '../../engine/child.ts';
 import { fill } from '../../engine/text.ts';
@@ -20,8 +20,15 @@ const southbound = live(Builtin.Service, 'a-sb-db-0', {
   },
   spec: { clusterIP: '10.96.0.7' },
 });
+const transport = live(Builtin.Secret, 'a-transport', {
+  digests: Object.fromEntries(['tls.key', 'tls.crt', 'ca.crt'].map((key) => [key, digest(key)])),
+});
 
-function look(id: string, spec: object = {}, objects: readonly KubeObject[] = [namespace, southbound]): Finding {
+function look(
+  id: string,
+  spec: object = {},
+  objects: readonly KubeObject[] = [namespace, southbound, transport],
+): Finding {
   const child = ovnNetwork.children.find((each) => each.id === id);
   if (child === undefined) throw new Error(`no child ${id}`);
   const parsed = ovnNetwork.declaration.spec.parse(spec);
@@ -130,7 +137,7 @@ describe('ovn-controller on a node', () => {
     expect(external?.env).toEqual([
       { name: 'NODE', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } },
       { name: 'HOST_IP', valueFrom: { fieldRef: { fieldPath: 'status.hostIP' } } },
-      { name: 'SOUTHBOUND', value: 'tcp:10.96.0.7:6642' },
+      { name: 'SOUTHBOUND', value: 'ssl:10.96.0.7:6642' },
     ]);
     const said = external?.command?.[2]?.match(/external_ids:[-a-z]+=\S+/g);
     expect(said).toEqual([
@@ -157,5 +164,11 @@ describe('ovn-controller on a node', () => {
     const [container] = podOf('controller').containers;
     expect(container).not.toHaveProperty('securityContext');
     expect(commandOf('ovn-controller')).toMatch(/^ovn-controller .* unix:\/run\/openvswitch\/db\.sock$/);
+  });
+
+  it('shows the southbound database who it is', () => {
+    expect(commandOf('ovn-controller')).toContain('--private-key=/etc/ovn/tls.key --certificate=/etc/ovn/tls.crt');
+    const read = podOf('controller').volumes?.flatMap(({ secret }) => secret?.items ?? []);
+    expect(read?.map(({ key }) => key)).toEqual(['ovn-controller.json', 'tls.key', 'tls.crt', 'ca.crt']);
   });
 });

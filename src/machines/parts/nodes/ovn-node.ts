@@ -2,6 +2,8 @@ import type { Child, Files } from '../../engine/child.ts';
 import type { Scope } from '../../engine/scope.ts';
 import type { Unknown } from '../applied.ts';
 import { configFiles, sourceOf } from '../data/config.ts';
+import { shown } from '../data/raft.ts';
+import { transportOf } from '../data/transport.ts';
 import { kollaFiles, kollaPod, type KollaProgram, type NodeMount } from '../pods/kolla-pod.ts';
 import type { Imaged } from '../data/releases.ts';
 import { siblingImage } from '../pods/pod-spec.ts';
@@ -39,16 +41,23 @@ export function ovnNodeParts<Spec extends OvnSpec>(part: {
   /** The image that `spec.image` names. */
   readonly base: string;
   readonly southbound: (scope: Scope<Spec>) => string | undefined;
+  /** Whether that one asks who speaks to it. */
+  readonly isEncrypted: (scope: Scope<Spec>) => boolean;
   readonly unless: (scope: Scope<Spec>) => Unknown | undefined;
 }): Child<Spec>[] {
-  const { base, southbound, unless } = part;
+  const { base, southbound, isEncrypted, unless } = part;
   const image = (scope: Scope<Spec>, name: string): string => siblingImage(scope, base, name);
   const switching = (scope: Scope<Spec>): KollaProgram[] => [
     databaseServer(image(scope, 'openvswitch-db-server')),
     switchDaemon(image(scope, 'openvswitch-vswitchd')),
   ];
-  const controlling = (scope: Scope<Spec>): KollaProgram[] => [controller(image(scope, 'ovn-controller'))];
-  const files = (scope: Scope<Spec>): Files => kollaFiles([...switching(scope), ...controlling(scope)]);
+  const controlling = (scope: Scope<Spec>): KollaProgram[] => [
+    controller(image(scope, 'ovn-controller'), isEncrypted(scope)),
+  ];
+  const files = (scope: Scope<Spec>): Files => ({
+    ...kollaFiles([...switching(scope), ...controlling(scope)]),
+    ...(isEncrypted(scope) ? credentialFiles(scope) : {}),
+  });
   const restartedBy = (programs: (scope: Scope<Spec>) => KollaProgram[]) => (scope: Scope<Spec>) =>
     sourceOf(scope, () => kollaFiles(programs(scope)));
   return [
@@ -199,11 +208,25 @@ function switchDaemon(image: string): KollaProgram {
   };
 }
 
-function controller(image: string): KollaProgram {
+const credentials = ['tls.key', 'tls.crt', 'ca.crt'];
+
+function credentialFiles<Spec>(scope: Scope<Spec>): Files {
+  return Object.fromEntries(credentials.map((key) => [key, [{ secret: transportOf(scope), key, as: 'pem' }]]));
+}
+
+function controller(image: string, isEncrypted: boolean): KollaProgram {
+  const at = '/etc/ovn';
   return {
     name: 'ovn-controller',
     image,
-    command: ['ovn-controller', '-vconsole:info', '--pidfile=/run/ovn/ovn-controller.pid', openVSwitchDB.socket],
+    command: [
+      'ovn-controller',
+      '-vconsole:info',
+      '--pidfile=/run/ovn/ovn-controller.pid',
+      ...(isEncrypted ? shown(at) : []),
+      openVSwitchDB.socket,
+    ],
+    ...(isEncrypted ? { files: credentials.map((key) => ({ key, dest: `${at}/${key}`, owner: 'root' })) } : {}),
     env: { OVN_RUNDIR: '/run/ovn' },
     mounts: [openVSwitchRun, { at: '/run/ovn', empty: true }],
     readiness: probe(['sh', '-c', 'ovn-appctl -t ovn-controller connection-status | grep -qx connected'], 5),

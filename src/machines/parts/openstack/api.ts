@@ -3,6 +3,9 @@ import type { Child, Files } from '../../engine/child.ts';
 import type { Column } from '../../engine/kind.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import { sourceOf } from '../data/config.ts';
+import { tlsPort } from '../../engine/reached.ts';
+import type { Secured } from '../spec.ts';
+import { isCalledByTLS, portsOf } from './api-tls.ts';
 import { budget } from '../pods/budget.ts';
 import { directPod, type Mount, type Placement } from '../pods/pod-spec.ts';
 import { service } from '../pods/service.ts';
@@ -12,21 +15,57 @@ import { deployment } from '../pods/workload.ts';
 /** What a service with an API says of it in its status. */
 export const apiStatus = {
   apiEndpoint: z.string().max(255).optional().describe('URL of the API inside the cluster.'),
+  publicEndpoint: z.string().max(300).optional().describe('URL of the API for users outside of the cluster.'),
 };
+
+/** What a service with an API says of who reaches it. */
+export interface PublicSpec extends Secured {
+  readonly publicEndpoint?: string | undefined;
+}
+
+/** Its URLs, for its status: `inside` is the one for other services. */
+export function endpointsOf<Spec extends PublicSpec>({ cr: { spec } }: Scope<Spec>, inside: string) {
+  const outside = publicUrl(spec, inside);
+  return { apiEndpoint: inside, ...(outside === inside ? {} : { publicEndpoint: outside }) };
+}
+
+/** The URL for users, with the path of the one inside; that one where nothing leads in. */
+export function publicUrl({ publicEndpoint }: PublicSpec, inside: string): string {
+  return publicEndpoint === undefined ? inside : `${publicEndpoint}${new URL(inside).pathname.replace(/\/$/, '')}`;
+}
 
 /** And shows of it under `-o wide`. */
 export const apiColumn: Column = { name: 'Endpoint', jsonPath: '.status.apiEndpoint', priority: 1 };
 
-/** `http://<cr>-<suffix>.<ns>.svc:<port>`: a Service of the resource, from inside the cluster. */
-export function serviceUrl(of: { name: string; namespace: string }, suffix: string, port: number): string {
-  return `http://${childName(of, suffix)}.${of.namespace}.svc:${port}`;
+/** Of a resource with an API, this one or another. */
+export interface ApiOf extends Secured {
+  readonly name: string;
+  readonly namespace: string;
+}
+
+/** `http://<cr>-<suffix>.<ns>.svc:<port>`: a Service of the resource, from inside the cluster; https where it is called by TLS. */
+export function urlOf(of: ApiOf, suffix: string, port: number): string {
+  const host = `${childName(of, suffix)}.${of.namespace}.svc`;
+  return isCalledByTLS(of) ? `https://${host}:${tlsPort(port)}` : `http://${host}:${port}`;
+}
+
+/** The same of this resource. */
+export function serviceUrl<Spec extends Secured>(scope: Scope<Spec>, suffix: string, port: number): string {
+  return urlOf({ ...scope.cr.spec, name: scope.name, namespace: scope.namespace }, suffix, port);
+}
+
+/** The resource that this one uses so, as its API is called. */
+export function apiOf<Spec>(scope: Scope<Spec>, use: string): ApiOf {
+  const { name, object } = scope.peer(use);
+  const { tls } = (object?.['spec'] ?? {}) as Secured;
+  return { name, namespace: scope.namespace, ...(tls === undefined ? {} : { tls }) };
 }
 
 export const networkPort = 9696;
 
 /** Where the Neutron of this name answers. */
-export function networkUrl(of: { name: string; namespace: string }): string {
-  return serviceUrl(of, 'server', networkPort);
+export function networkUrl(of: ApiOf): string {
+  return urlOf(of, 'server', networkPort);
 }
 
 interface WsgiApi<Spec> {
@@ -45,10 +84,12 @@ interface WsgiApi<Spec> {
 }
 
 /** Service, budget and Deployment `-api` of a service whose whole API is one WSGI module under uwsgi. */
-export function wsgiApi<Spec extends Placement & { readonly replicas: number }>(part: WsgiApi<Spec>): Child<Spec>[] {
+export function wsgiApi<Spec extends Placement & Secured & { readonly replicas: number }>(
+  part: WsgiApi<Spec>,
+): Child<Spec>[] {
   const { name, image, user, port, files, mounts, more, answers } = part;
   return [
-    service<Spec>({ id: 'api-service', suffix: 'api', to: 'api', ports: { api: port } }),
+    service<Spec>({ id: 'api-service', suffix: 'api', to: 'api', ports: ({ cr }) => portsOf(cr.spec, port) }),
     budget<Spec>({ of: 'api', replicas: (cr) => cr.replicas }),
     deployment<Spec>({
       id: 'api',

@@ -8,6 +8,8 @@ import { job, jobOf, type Blocked } from '../pods/job.ts';
 import { imageOfPeer, type Program } from '../pods/pod-spec.ts';
 import { bin, configMounts } from '../pods/program.ts';
 import { identityPrelude } from './identity-script.ts';
+import { publicUrl, type PublicSpec } from './api.ts';
+import { trustVariable } from './api-tls.ts';
 import { adminPasswordOf, identityUrl, identityUser, regionOf } from './identity.ts';
 
 /** How a service stands in Keystone: its user, and its entry in the catalog. */
@@ -22,7 +24,7 @@ export interface CatalogEntry<Spec> {
 }
 
 /** Files of the Secret `-config` that the Jobs of the entry read. No password is in them. */
-export function catalogFiles<Spec>(scope: Scope<Spec>, entry: CatalogEntry<Spec>): Files {
+export function catalogFiles<Spec extends PublicSpec>(scope: Scope<Spec>, entry: CatalogEntry<Spec>): Files {
   const wanted = {
     auth_url: `${identityUrl(scope)}/v3`,
     region: regionOf(scope),
@@ -30,6 +32,7 @@ export function catalogFiles<Spec>(scope: Scope<Spec>, entry: CatalogEntry<Spec>
     name: entry.name,
     roles: entry.roles,
     url: entry.url(scope),
+    public: publicUrl(scope.cr.spec, entry.url(scope)),
     // Two resources that write the same entry would undo each other's work for ever.
     owner: `${scope.kind} ${scope.namespace}/${scope.name}`,
   };
@@ -37,7 +40,7 @@ export function catalogFiles<Spec>(scope: Scope<Spec>, entry: CatalogEntry<Spec>
 }
 
 /** Job `-endpoint-create`: the user with its roles and present password, the service, its internal and public endpoint. */
-export function catalogJob<Spec>(entry: CatalogEntry<Spec>): Child<Spec> {
+export function catalogJob<Spec extends PublicSpec>(entry: CatalogEntry<Spec>): Child<Spec> {
   return job<Spec>({
     id: 'endpoint-create',
     key: (scope) => {
@@ -46,7 +49,15 @@ export function catalogJob<Spec>(entry: CatalogEntry<Spec>): Child<Spec> {
       if (password === undefined) return without(scope, 'service-password');
       if (!hasOwnSecret(scope, 'config')) return without(scope, 'config');
       const [keystone, region] = [scope.peer('identity').name, regionOf(scope)];
-      return { keystone, region, url: entry.url(scope), user: entry.name, password };
+      const { publicEndpoint } = scope.cr.spec;
+      return {
+        keystone,
+        region,
+        url: entry.url(scope),
+        ...(publicEndpoint === undefined ? {} : { public: publicEndpoint }),
+        user: entry.name,
+        password,
+      };
     },
     learn: (scope) => ({ answers: { 'endpoint-create': keystoneData(scope) } }),
     program: (scope) => {
@@ -102,6 +113,7 @@ function program<Spec>(scope: Scope<Spec>, verb: 'create' | 'remove'): Program {
     image: imageOfPeer(scope, 'identity', 'keystone'),
     user: identityUser,
     command: [bin('python3'), '/etc/catalog/catalog.py', verb],
+    env: { ...trustVariable(scope) },
     mounts: [
       ...configMounts(scope, { '/etc/catalog/catalog.py': 'catalog.py', '/etc/catalog/catalog.json': 'catalog.json' }),
       { at: '/etc/catalog/admin-password', secret: admin.secret, file: admin.key },
@@ -151,7 +163,7 @@ def create():
     made = keystone.want("service", "type=" + wanted["type"], {
         "type": wanted["type"], "name": name, "description": owner, "enabled": True,
     })
-    keystone.endpoints(made["id"], region, {"internal": wanted["url"], "public": wanted["url"]})
+    keystone.endpoints(made["id"], region, {"internal": wanted["url"], "public": wanted["public"]})
 
 
 def remove():

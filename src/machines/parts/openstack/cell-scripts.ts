@@ -40,6 +40,32 @@ manage api_db sync \\
 }
 
 /**
+ * Python before `nova-status`, which is given as arguments: names the computes with which this release does not work any more.
+ * That one says that there are some, and not which.
+ */
+export const upgradeCheckScript = `import os
+import sys
+
+import nova.conf
+import sqlalchemy
+from nova import config
+from nova.objects import service
+
+config.parse_args(sys.argv[1:4])
+oldest = service.OLDEST_SUPPORTED_SERVICE_VERSION
+query = sqlalchemy.text(
+    "SELECT host FROM services WHERE \`binary\` = 'nova-compute' AND deleted = 0 AND forced_down = 0 AND version < :version ORDER BY host"
+)
+with sqlalchemy.create_engine(nova.conf.CONF.database.connection).connect() as connection:
+    old = connection.execute(query, {"version": service.SERVICE_VERSION_ALIASES[oldest]}).scalars().all()
+if old:
+    some = ", ".join(old[:10]) + (f" and {len(old) - 10} more" if len(old) > 10 else "")
+    print(f"computes older than {oldest}, with which this release does not work: {some}. Bring them to the present release first, or delete their services")
+    sys.exit(2)
+os.execv(sys.argv[1], sys.argv[1:])
+`;
+
+/**
  * The cell $CELL, created where it is absent: to create it twice is no error to Nova, and makes two of them. Its UUID is
  * the termination message.
  */

@@ -1,13 +1,12 @@
 import { z } from 'zod';
-import type { Rule } from '../../engine/kind.ts';
-import { refusedUnless, text } from '../spec.ts';
-import { manifold, namedCode, refusedOptions } from './refused-options.ts';
+import { text } from '../spec.ts';
+import { manifold, namedCode, namesIn, refusedOptions } from './refused-options.ts';
 
 /**
  * Settings of the service’s own configuration files, set over what the operator renders. The rules on what may be set are
  * the API server's alone, and on each setting by itself: one that was admitted once stays, whatever else is changed.
  */
-export function extraConfig<const F extends string>(files: readonly [F, ...F[]], ...more: readonly Rule[]) {
+export function extraConfig<const F extends string>(files: readonly [F, ...F[]], ...more: readonly SettingRule[]) {
   return (
     z
       .array(
@@ -16,13 +15,13 @@ export function extraConfig<const F extends string>(files: readonly [F, ...F[]],
             file: z.enum(files).describe('Which file.'),
             section: text(
               64,
-              /^[A-Za-z][A-Za-z0-9_.:-]*$/,
+              /^[A-Za-z][\w.:-]*$/,
               'write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT',
             ).describe('Section, such as DEFAULT.'),
             key: text(
               64,
               // oslo.config looks an option up with `_`; one with `-` would be accepted and never read.
-              /^[A-Za-z][A-Za-z0-9_.]*$/,
+              /^[A-Za-z][\w.]*$/,
               'write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file',
             ).describe('Option, such as debug.'),
             value: oneLine().optional().describe('Its value, on one line.'),
@@ -32,7 +31,7 @@ export function extraConfig<const F extends string>(files: readonly [F, ...F[]],
               .optional()
               .describe('Instead of value: the option once for each, where it may stand several times.'),
           })
-          .meta(refusedUnless(...settingRules, ...more)),
+          .meta({ 'x-kubernetes-validations': [...rulesFor(files[0]), ...more] }),
       )
       .max(64)
       // One value for one option: of two, one would be accepted and then ignored.
@@ -46,40 +45,47 @@ export function extraConfig<const F extends string>(files: readonly [F, ...F[]],
 
 const oneLine = () => text(1024, /^[^\r\n\x00]*$/, 'write the value on one line');
 
-/** Refuses a setting with its name: the API server tells its place in the list only. */
-export function settingRule(rule: string, says: string): Rule {
-  return {
-    rule,
-    message: `this option ${says}`,
-    messageExpression: `self.key + ' of [' + self.section + '] in ' + self.file + ' ${says}'`,
-  };
+interface SettingRule {
+  readonly rule: string;
+  readonly messageExpression: string;
 }
 
-const settingRules: readonly Rule[] = [
-  settingRule('has(self.value) != has(self.values)', 'needs either value or values: write one of them'),
-  settingRule(`!has(self.values) || ${isOneOf(manifold)}`, 'stands in a file once: write value instead of values'),
-  ...Object.values(refusedOptions).map(({ says, options }) => settingRule(`!(${isOneOf(options)})`, says)),
-  settingRule(
-    `!(${isOneOf(namedCode)}) || !has(self.value) || self.value.matches('^[^.]*$')`,
-    'decides what code is run: write the short names that the service has for its own, such as trunk, and no path',
-  ),
-  settingRule(
-    "!self.key.matches('[A-Z]')",
-    'is read by no service, whose options have small letters only: write it so',
-  ),
-  // Names that every object of JavaScript answers to: no merge of sections may ever reach what lies behind them.
-  settingRule(
-    "!(self.section in ['constructor', 'hasOwnProperty', 'isPrototypeOf', 'propertyIsEnumerable', 'toLocaleString', 'toString', 'valueOf'])",
-    'is in a section that no service has: write one of its documented sections, such as DEFAULT',
-  ),
-];
+/** Refuses a setting with its name: the API server tells its place in the list only. */
+export function settingRule(rule: string, says: string): SettingRule {
+  return { rule, messageExpression: `self.key + ' of [' + self.section + '] in ' + self.file + ' ${says}'` };
+}
 
-/** In CEL; a list of names costs the API server a hundredth of a pattern. Sections are the same in any capitals. */
+/** A service reads the same options from all of its files. */
+function rulesFor(file: string): readonly SettingRule[] {
+  const without = (options: string, says: string, unless = '') => {
+    const names = namesIn(file, options);
+    return names.length === 0 ? [] : [settingRule(`!(${isOneOf(names)})${unless}`, says)];
+  };
+  return [
+    settingRule('has(self.value) != has(self.values)', 'needs either value or values: write one of them'),
+    settingRule(
+      `!has(self.values) || ${isOneOf(namesIn(file, manifold))}`,
+      'stands in a file once: write value instead of values',
+    ),
+    ...Object.values(refusedOptions).flatMap(({ says, options }) => without(options, says)),
+    ...without(
+      namedCode,
+      'decides what code is run: write the short names that the service has for its own, such as trunk, and no path',
+      " || !has(self.value) || self.value.matches('^[^.]*$')",
+    ),
+    settingRule(
+      "!self.key.matches('[A-Z]')",
+      'is read by no service, whose options have small letters only: write it so',
+    ),
+  ];
+}
+
+/** In CEL: names in one text are shorter than a list, and cheaper than a pattern. Sections are the same in any capitals. */
 function isOneOf(options: readonly string[]): string {
-  const names = options.filter((option) => !option.includes('/')).map((name) => `'${name}'`);
+  const names = options.filter((option) => !option.includes('/'));
   const placed = options.filter((option) => option.includes('/'));
-  const byName = `self.key in [${names.join(', ')}]`;
-  return placed.length === 0
-    ? byName
-    : `${byName} || (self.section + '/' + self.key).matches('(?i)^(${placed.join('|')})$')`;
+  return [
+    ...(names.length === 0 ? [] : [`' ${names.join(' ')} '.contains(' ' + self.key + ' ')`]),
+    ...(placed.length === 0 ? [] : [`(self.section + '/' + self.key).matches('(?i)^(${placed.join('|')})$')`]),
+  ].join(' || ');
 }

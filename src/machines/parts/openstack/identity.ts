@@ -3,20 +3,22 @@ import { childName, type Scope } from '../../engine/scope.ts';
 import type { Ini, SecretRef } from '../../engine/text.ts';
 import type { Unknown } from '../applied.ts';
 import { generated, password } from '../data/secret.ts';
+import { apiOf, urlOf, type ApiOf } from './api.ts';
+import { trustOption } from './api-tls.ts';
 import { memcachedServer } from './oslo.ts';
 
 export const identityPort = 5000;
 /** Kolla's uid of Keystone. */
 export const identityUser = 42425;
 
-/** `http://keystone-api.<ns>.svc:5000`, of the Keystone of this name. */
-export function identityUrlOf(keystone: string, namespace: string): string {
-  return `http://${keystone}-api.${namespace}.svc:${identityPort}`;
+/** `http://keystone-api.<ns>.svc:5000`, of this Keystone. */
+export function identityUrlOf(keystone: ApiOf): string {
+  return urlOf(keystone, 'api', identityPort);
 }
 
 /** Of the Keystone that the resource uses as `identity`. */
 export function identityUrl<Spec>(scope: Scope<Spec>): string {
-  return identityUrlOf(scope.peer('identity').name, scope.namespace);
+  return identityUrlOf(apiOf(scope, 'identity'));
 }
 
 interface KeystoneSpec {
@@ -78,6 +80,7 @@ export function loginSection<Spec>(scope: Scope<Spec>, user: string): Ini[string
     user_domain_id: 'default',
     project_domain_id: 'default',
     region_name: regionOf(scope),
+    ...trustOption(scope),
   };
 }
 
@@ -85,6 +88,7 @@ export function loginSection<Spec>(scope: Scope<Spec>, user: string): Ini[string
 export function authtokenSection<Spec>(scope: Scope<Spec>, user: string, type: string): Ini[string] {
   return {
     ...loginSection(scope, user),
+    // Of use to none of OpenStack's clients: no API is restarted for another name of Keystone.
     www_authenticate_uri: identityUrl(scope),
     service_type: type,
     memcached_servers: memcachedServer(scope),

@@ -3,6 +3,7 @@ import type { Child } from '../../engine/child.ts';
 import type { Use } from '../../engine/kind.ts';
 import type { Scope } from '../../engine/scope.ts';
 import type { Ini, Text } from '../../engine/text.ts';
+import { authorityPath, speaksTLS } from '../data/encryption.ts';
 import { given } from '../data/secret.ts';
 import { objectName, ref } from '../spec.ts';
 
@@ -43,7 +44,7 @@ export function messagingSecret<Spec extends MessagingSpec>(): Child<Spec> {
   });
 }
 
-/** `rabbit://user:password@host:5672//`, for oslo.messaging. */
+/** `rabbit://user:password@host:5671//`, for oslo.messaging. */
 export function transportUrl<Spec extends MessagingSpec>(scope: Scope<Spec>): Text {
   const { secretName } = scope.cr.spec.messageQueue;
   if (secretName !== undefined) return [{ secret: secretName, key: 'transport_url', whose: 'user', as: 'broker' }];
@@ -54,7 +55,7 @@ export function transportUrl<Spec extends MessagingSpec>(scope: Scope<Spec>): Te
     { secret, key: 'username', of: `RabbitMQ/${name}`, as: 'url' },
     ':',
     { secret, key: 'password', of: `RabbitMQ/${name}`, as: 'url' },
-    `@${name}.${scope.namespace}.svc:${amqpPort}//`,
+    `@${name}.${scope.namespace}.svc:${portOf(scope)}//`,
   ];
 }
 
@@ -64,13 +65,19 @@ export function credentialsOf(rabbitmq: string): string {
 }
 
 export const amqpPort = 5672;
+export const amqpsPort = 5671;
+
+function portOf<Spec>(scope: Scope<Spec>): number {
+  return speaksTLS(scope, 'messaging') ? amqpsPort : amqpPort;
+}
 
 /** The ports by which a readiness probe knows that the queue is reached; none where only the user's Secret knows. */
 export function messagingPorts<Spec extends MessagingSpec>(scope: Scope<Spec>): readonly number[] {
-  return scope.cr.spec.messageQueue.secretName === undefined ? [amqpPort] : [];
+  return scope.cr.spec.messageQueue.secretName === undefined ? [portOf(scope)] : [];
 }
 
 /** RabbitMQ 4 has no other queues that outlive a broker. */
-export const messagingSections: Ini = {
-  oslo_messaging_rabbit: { rabbit_quorum_queue: true, rabbit_transient_quorum_queue: true },
-};
+export function messagingSections<Spec>(scope: Scope<Spec>): Ini {
+  const trust = speaksTLS(scope, 'messaging') ? { ssl: true, ssl_ca_file: authorityPath('messaging') } : {};
+  return { oslo_messaging_rabbit: { rabbit_quorum_queue: true, rabbit_transient_quorum_queue: true, ...trust } };
+}

@@ -6,16 +6,18 @@ import { forgetScript } from '../nodes/nova-hosts.ts';
 import { computeNodeFiles, libvirtSections, type NovaSpec } from '../nodes/nova-node.ts';
 import { has } from '../pods/template.ts';
 import { uwsgiFiles } from '../pods/uwsgi.ts';
-import { networkUrl } from './api.ts';
+import { apiOf, networkUrl, type PublicSpec } from './api.ts';
+import { trustOption } from './api-tls.ts';
 import { type CatalogEntry, catalogFiles } from './catalog.ts';
 import { cellScript, discoverScript, novaSchemaScript } from './cell-scripts.ts';
 import { authtokenSection, loginSection, regionOf } from './identity.ts';
+import { chassisFiles } from './pretended-chassis.ts';
 import { messagingSections, type MessagingSpec, transportUrl } from './messaging.ts';
 import { metadataSecretOf } from './metadata.ts';
 import { cacheSection, commonSections, databaseSection, type Extra, osloConfig } from './oslo.ts';
 
 /** What Nova says that its files depend on. */
-interface FilesSpec extends MessagingSpec, NovaSpec {
+interface FilesSpec extends MessagingSpec, NovaSpec, PublicSpec {
   readonly extraConfig: readonly Extra[];
   readonly virtType: 'kvm' | 'qemu' | 'fake';
   readonly database: { readonly secretName?: string | undefined };
@@ -37,7 +39,7 @@ export function serverOf(id: 'api' | 'metadata'): string {
  */
 function networkGiver<Spec extends FilesSpec>(scope: Scope<Spec>): Ini[string] {
   if (!has(scope, 'asks no catalog for devices')) return {};
-  return { endpoint_override: networkUrl({ name: scope.peer('network').name, namespace: scope.namespace }) };
+  return { endpoint_override: networkUrl(apiOf(scope, 'network')) };
 }
 
 /** There is none of them in this version, so that nobody answers. Nova reads the version from the URL of Cinder. */
@@ -67,10 +69,10 @@ export function novaFiles<Spec extends FilesSpec>(scope: Scope<Spec>, entry: Cat
     service_user: { ...login, send_service_user_token: true },
     // As itself everywhere, so that nothing waits for the users of others.
     placement: { ...login, ...internal },
-    glance: { region_name: regionOf(scope), ...internal },
+    glance: { region_name: regionOf(scope), ...internal, ...trustOption(scope) },
     upgrade_levels: { compute: 'auto' },
     ...otherGivers(scope),
-    ...messagingSections,
+    ...messagingSections(scope),
     ...commonSections,
   };
   const general = { use_stderr: true, state_path: '/var/lib/nova', transport_url: transportUrl(scope) };
@@ -100,7 +102,7 @@ export function novaFiles<Spec extends FilesSpec>(scope: Scope<Spec>, entry: Cat
       vnc: { enabled: false },
       ...common,
     }),
-    ...(virtType === 'fake' ? {} : computeNodeFiles(scope)),
+    ...(virtType === 'fake' ? chassisFiles(scope) : computeNodeFiles(scope)),
     ...uwsgiFiles(scope, { module: 'nova.wsgi.osapi_compute:application', port: ports.api, conf }, serverOf('api')),
     ...uwsgiFiles(
       scope,

@@ -1,25 +1,41 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
-import type { Scope } from '../../engine/scope.ts';
+import type { Files } from '../../engine/child.ts';
+import { childName, type Scope } from '../../engine/scope.ts';
 import { directPod, little, type Program } from '../pods/pod-spec.ts';
 import { bin } from '../pods/program.ts';
 import { has } from '../pods/template.ts';
+import { networkIn, ovnFiles, ovnPaths, type Network } from './ovn-client.ts';
 
 /** There once OVN knows of it, in the memory that every container has. */
 const entered = '/dev/shm/entered';
 
 /**
  * A compute that pretends has no ovn-controller, and Neutron binds no port to a host that OVN does not know. This program
- * stands in for one: it enters the host into the southbound database, and says now and then that it lives.
+ * stands in for one: it enters the host into the southbound database, and says now and then that it lives. It gets the
+ * paths of its key, its certificate and the authority for a database that asks who it is, and none for another.
  */
-const program = `import json, os, signal, socket, sys, time
+function program([key = '', certificate = '', authority = '']: readonly string[]): string {
+  const plain = 'socket.create_connection((host, int(port)), 10)';
+  const [ssl, trusting, connected] =
+    key === ''
+      ? ['', '', plain]
+      : [
+          'ssl, ',
+          `trusted = ssl.create_default_context(cafile='${authority}')
+trusted.check_hostname = False
+trusted.load_cert_chain('${certificate}', '${key}')
+`,
+          `trusted.wrap_socket(${plain})`,
+        ];
+  return `import json, os, signal, socket, ${ssl}sys, time
 
 host, port = os.environ['SOUTHBOUND'].rsplit(':', 1)
 name = os.environ['HOSTNAME']
 ours = [['name', '==', name]]
-
+${trusting}
 
 def transact(*operations):
-    with socket.create_connection((host, int(port)), 10) as connection:
+    with ${connected} as connection:
         connection.sendall(json.dumps({'method': 'transact', 'params': ['OVN_Southbound', *operations], 'id': 0}).encode())
         said = b''
         while True:
@@ -74,6 +90,19 @@ while True:
         print(error, flush=True)
     time.sleep(20)
 `;
+}
+
+/** The network of a Nova whose computes pretend, which it knows by its Neutron. */
+function networkOfChassis<Spec>(scope: Scope<Spec>): Network | undefined {
+  const { ovnRef } = (scope.peer('network').object?.['spec'] ?? {}) as { ovnRef?: string };
+  return ovnRef === undefined ? undefined : networkIn(ovnRef, scope.resource('OVNNetwork', ovnRef));
+}
+
+/** What it shows to the databases of that network. */
+export function chassisFiles<Spec>(scope: Scope<Spec>): Files {
+  const network = networkOfChassis(scope);
+  return network === undefined ? {} : ovnFiles(network);
+}
 
 /** The Pod of a compute that pretends, with its chassis. */
 export function withChassis<Spec>(
@@ -81,15 +110,16 @@ export function withChassis<Spec>(
   pod: V1PodSpec,
   beside: Pick<Program, 'image' | 'user'>,
 ): V1PodSpec {
-  const { ovnRef } = (scope.peer('network').object?.['spec'] ?? {}) as { ovnRef?: string };
-  if (ovnRef === undefined || !has(scope, 'has a chassis that pretends')) return pod;
+  const network = networkOfChassis(scope);
+  if (network === undefined || !has(scope, 'has a chassis that pretends')) return pod;
+  const shown = Object.entries(ovnPaths(network));
   const { containers } = directPod(scope, {
     ...beside,
     name: 'chassis',
-    command: [bin('python3'), '-c', program],
-    env: { SOUTHBOUND: `${ovnRef}-sb-db.${scope.namespace}.svc:6642` },
+    command: [bin('python3'), '-c', program(shown.map(([at]) => at))],
+    env: { SOUTHBOUND: `${network.name}-sb-db.${scope.namespace}.svc:6642` },
     readiness: { exec: { command: ['test', '-e', entered] }, periodSeconds: 5 },
-    mounts: [],
+    mounts: shown.map(([at, file]) => ({ at, secret: childName(scope, 'config'), file })),
     requests: little,
   });
   return { ...pod, containers: [...pod.containers, ...containers] };

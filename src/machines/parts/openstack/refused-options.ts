@@ -3,102 +3,137 @@ interface Refused {
   /** Ends the sentence "auth_url of [keystone_authtoken] in nova.conf …". */
   readonly says: string;
   /** As the services name them today and did once; with its section where the name alone says too little. */
-  readonly options: readonly string[];
+  readonly options: string;
 }
-
-const named = (text: string): readonly string[] => text.trim().split(/\s+/);
 
 /**
  * By meaning, not by the sound of a name: `password_regex` is harmless, `connection_parameters` may lead the password to
  * another host, and `pybasedir` stands in the default of an option that names a template. What is in no list is admitted.
  * test/values/options.txt has every option of every service, and in which list it is.
+ *
+ * After `nova:` or `neutron,nova:` come options that these services alone read; those before are refused to all, also
+ * where a service lists none of the name: libraries read some that are listed nowhere.
  */
 export const refusedOptions = {
   credential: {
     says: 'is a credential, which everybody who may read this resource would read: leave it out, and use the fields of the spec that name a Secret',
-    options: named(`
-      access_key access_secret access_token admin_token application_credential_secret approle_role_id
-      approle_secret_id asyncio_connection asyncio_slave_connection authorization_code backend_argument
-      cinder_store_application_credential_id cinder_store_application_credential_secret cinder_store_password client_secret code connection connection_string consumer_key consumer_secret
-      fixed_key ha_vrrp_auth_password hmac_keys host_password idp_otp_key invalid_password_hash_secret_key kek login memcache_password
-      memcache_secret_key metadata_encryption_key metadata_proxy_shared_secret nss_password oauth2_client_secret
-      passcode password redis_password root_token_id s3_store_access_key s3_store_secret_key slave_connection
-      ssl_client_key_password swift_store_application_credential_id swift_store_application_credential_secret swift_store_key swift_store_user token transport_url
-      vmware_server_password`),
+    options: `
+      access_key access_secret access_token admin_token application_credential_secret asyncio_connection
+      asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string
+      consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret
+      passcode password redis_password slave_connection ssl_client_key_password token transport_url
+      keystone: invalid_password_hash_secret_key
+      glance: cinder_store_application_credential_id cinder_store_application_credential_secret cinder_store_password
+        metadata_encryption_key s3_store_access_key s3_store_secret_key swift_store_application_credential_id
+        swift_store_application_credential_secret swift_store_key swift_store_user vmware_server_password
+      neutron: ha_vrrp_auth_password
+      nova: host_password
+      barbican: kek login nss_password
+      neutron,nova: metadata_proxy_shared_secret
+      glance,nova,barbican: approle_role_id approle_secret_id fixed_key root_token_id`,
   },
   destination: {
     says: 'decides who is given passwords, tokens or files of the service: leave it out, and name the resources that it is to use in the spec',
-    options: named(`
-      access_token_endpoint api_servers auth_endpoint auth_uri auth_url barbican_endpoint cinder_api_insecure
-      cinder_endpoint_template cinder_store_auth_address cloud_connector_url connection_parameters
-      connection_uri debug_middleware device_authorization_endpoint discovery_endpoint endpoint
-      endpoint_override endpoint_template host_ip http_proxy_information https_insecure identity_provider_url
-      idp_metadata_path injected_network_template insecure live_migration_uri memcache_servers memcached_servers
-      nova_metadata_host nova_metadata_insecure oauth2_endpoint otlp_endpoint ovn_nb_connection ovn_sb_connection
-      ovsdb_connection public_endpoint redirect_host redirect_uri redis_sentinels redis_server s3_store_host
-      service_provider_endpoint sso_callback_template swift_store_auth_address swift_store_auth_insecure
-      swift_store_config_file swift_store_endpoint tls_req_cert trusted_dashboard vault_url
-      vendordata_dynamic_targets vendordata_jsonfile_path verify_ssl vmware_api_insecure vmware_insecure
-      vmware_server_host worker_self_reference_url www_authenticate_uri
-      DEFAULT/web designate/url dogtag_plugin/dogtag_host kmip_plugin/host ldap/url`),
+    options: `
+      access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint
+      endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint
+      otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint
+      www_authenticate_uri
+      keystone: debug_middleware idp_metadata_path sso_callback_template tls_req_cert trusted_dashboard ldap/url
+      glance: cinder_api_insecure cinder_endpoint_template cinder_store_auth_address http_proxy_information
+        https_insecure s3_store_host swift_store_auth_address swift_store_auth_insecure swift_store_config_file
+        swift_store_endpoint vmware_api_insecure vmware_insecure vmware_server_host worker_self_reference_url
+      neutron: nova_metadata_host nova_metadata_insecure ovn_nb_connection ovn_sb_connection designate/url
+      nova: api_servers cloud_connector_url connection_uri endpoint_template host_ip injected_network_template
+        live_migration_uri vendordata_dynamic_targets vendordata_jsonfile_path DEFAULT/web
+      barbican: dogtag_plugin/dogtag_host kmip_plugin/host
+      neutron,nova: ovsdb_connection
+      keystone,glance: public_endpoint
+      glance,nova,barbican: auth_endpoint barbican_endpoint vault_url verify_ssl`,
   },
   access: {
     says: 'decides who is let in, and to what: leave it out, and give roles to users in Keystone',
-    options: named(`
-      additional_primary_auth_methods admin_project_domain_name admin_project_name admin_role
-      allow_anonymous_access allow_insecure_admin_trust_cross_project_credentials_access
-      allow_insecure_application_credential_trust_escalation assertion_prefix auth_strategy delay_auth_decision
-      disable_deep_image_inspection enforce_new_defaults enforce_scope http_basic_auth_user_file
-      issuer_attribute oauth2_authn_methods oauth2_cert_dn_mapping_id policy_default_rule policy_dirs
-      policy_file prohibited_implied_role property_protection_file remote_id_attribute server_listen
-      service_token_roles service_token_roles_required show_multiple_locations trusted_issuer vmdk_allowed_types
-      auth/methods keystone_authtoken/service_type paste_deploy/flavor`),
+    options: `
+      delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs
+      policy_file service_token_roles service_token_roles_required keystone_authtoken/service_type
+      keystone: additional_primary_auth_methods admin_project_domain_name admin_project_name
+        allow_insecure_admin_trust_cross_project_credentials_access
+        allow_insecure_application_credential_trust_escalation assertion_prefix issuer_attribute oauth2_authn_methods
+        oauth2_cert_dn_mapping_id prohibited_implied_role remote_id_attribute trusted_issuer auth/methods
+      glance: property_protection_file show_multiple_locations paste_deploy/flavor
+      nova: disable_deep_image_inspection server_listen
+      barbican: admin_role
+      glance,nova: vmdk_allowed_types
+      glance,barbican: allow_anonymous_access
+      placement,neutron,nova: auth_strategy`,
   },
   code: {
     says: 'decides what code or command is run, or with whose rights: leave it out, and build what you need into the image',
-    options: named(`
-      api_class api_extensions_path api_paste_config available_filters backdoor_port backdoor_socket
-      capabilities config_dir config_file config_source core_plugin dhcp_driver dnsmasq_config_file
-      domain_config_dir group hbaapi_lib_path helper_command images_rbd_ceph_conf kill_scripts_path library_path
-      log_config log_config_append mkisofs_cmd network_scheduler_driver proxies pybasedir
-      pydev_worker_debug_host pydev_worker_debug_port python_interpreter quobyte_client_cfg quota_driver
-      rbd_ceph_conf rbd_store_ceph_conf root_helper root_helper_daemon rootwrap_config router_scheduler_driver sql_pool_class user
-      virt_mkfs weight_classes xmlsec1_binary
-      auth/application_credential auth/ec2credential auth/external auth/mapped auth/oauth1 crypto/namespace key_manager/backend
-      remote_debug/host remote_debug/port secretstore/namespace`),
+    options: `
+      api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group
+      helper_command log_config log_config_append proxies user
+      keystone: domain_config_dir xmlsec1_binary auth/application_credential auth/ec2credential auth/external auth/mapped
+        auth/oauth1
+      glance: pydev_worker_debug_host pydev_worker_debug_port python_interpreter rbd_store_ceph_conf
+      neutron: api_extensions_path core_plugin dhcp_driver dnsmasq_config_file kill_scripts_path
+        network_scheduler_driver quota_driver root_helper root_helper_daemon router_scheduler_driver
+      nova: available_filters images_rbd_ceph_conf mkisofs_cmd quobyte_client_cfg rbd_ceph_conf virt_mkfs
+        weight_classes remote_debug/host remote_debug/port
+      barbican: library_path sql_pool_class crypto/namespace secretstore/namespace
+      glance,nova: hbaapi_lib_path rootwrap_config
+      placement,nova: pybasedir
+      glance,nova,barbican: api_class key_manager/backend`,
   },
   node: {
     says: 'takes for servers what is the node’s own, or changes the node for everybody on it: leave it out, and have the owner of the nodes prepare them',
-    options: named(`
-      cpu_power_management cpu_power_management_strategy device_spec images_volume_group inject_partition
-      passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path`),
+    options: `
+      nova: cpu_power_management cpu_power_management_strategy device_spec images_volume_group inject_partition
+        passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path`,
   },
   log: {
     says: 'decides how the lines of the log are written, and a password that is cut there is not known for one and is shown: leave it out',
-    options: named(`
-      logging_context_format_string logging_debug_format_suffix logging_default_format_string
-      logging_exception_prefix`),
+    options: `
+      logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix`,
   },
   wiring: {
     says: 'is set by the operator, whose other parts rely on it: leave it out, and use the field of the spec for it if there is one',
-    options: named(`
-      auth_plugin auth_section auth_type bind_host bind_port compute_driver default_backend default_domain_id
-      default_domain_name default_store domain_id domain_name enabled_backends enabled_crypto_plugins
-      enabled_secretstore_plugins filesystem_store_datadir filesystem_store_datadirs host_href instances_path
-      key_repository lock_path max_active_keys mechanism_drivers memcache_security_strategy metadata_listen
-      metadata_listen_port node_staging_uri novncproxy_host novncproxy_port osapi_compute_listen
-      osapi_compute_listen_port ovn_metadata_enabled project_domain_id project_domain_name project_id
-      project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name service_metadata_proxy
-      state_path stores system_scope tempdir tenant_id tenant_name trust_id user_domain_id user_domain_name user_id
-      user_name username virt_type
-      DEFAULT/host credential/provider receipt/provider token/provider`),
+    options: `
+      auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path
+      memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue
+      rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id
+      user_domain_name user_id user_name username
+      keystone: key_repository max_active_keys credential/provider receipt/provider token/provider
+      glance: default_backend default_store enabled_backends filesystem_store_datadir filesystem_store_datadirs
+        node_staging_uri stores
+      neutron: mechanism_drivers ovn_metadata_enabled
+      nova: compute_driver instances_path metadata_listen metadata_listen_port novncproxy_host novncproxy_port
+        osapi_compute_listen osapi_compute_listen_port service_metadata_proxy virt_type
+      barbican: enabled_crypto_plugins enabled_secretstore_plugins host_href
+      neutron,nova: DEFAULT/host
+      glance,neutron: bind_host bind_port
+      placement,nova: tempdir
+      placement,neutron,nova: state_path`,
   },
 } as const satisfies Readonly<Record<string, Refused>>;
 
 /** Code of the service itself under its short name, such as `trunk`; any code there is under its path. */
-export const namedCode = named('external_dns_driver firewall_driver interface_driver ipam_driver service_plugins');
+export const namedCode = `
+  neutron: external_dns_driver firewall_driver interface_driver ipam_driver service_plugins`;
 
 /** Options that may stand in a file several times, each time with another value, and are not refused. */
-export const manifold = named(`
-  alias forward_bridge_interface notification_opt_out pci_alias reserved_huge_pages service_provider vmware_datastores
-  oslo_messaging_notifications/driver`);
+export const manifold = `
+  oslo_messaging_notifications/driver
+  keystone: notification_opt_out
+  glance: vmware_datastores
+  neutron: service_provider
+  nova: alias pci_alias reserved_huge_pages
+  neutron,nova: forward_bridge_interface`;
+
+/** The options of such a text that are read from a file, whose name begins with that of its service. */
+export function namesIn(file: string, text: string): readonly string[] {
+  const [service = ''] = file.split(/[-.]/);
+  return text.split(/\s(?=[a-z,]+:)/).flatMap((group) => {
+    const [names = '', readers = service] = group.split(':').reverse();
+    return readers.split(',').includes(service) ? (names.match(/\S+/g) ?? []) : [];
+  });
+}

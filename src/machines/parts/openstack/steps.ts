@@ -1,17 +1,11 @@
 import type { Child } from '../../engine/child.ts';
 import type { Step } from '../../engine/kind.ts';
-import type { Scope } from '../../engine/scope.ts';
-import { databaseJob, dropJob } from '../data/database.ts';
-import type { Imaged } from '../data/releases.ts';
-import { schemaJob } from '../data/schema.ts';
-import type { Program } from '../pods/pod-spec.ts';
+import { databaseJob, dropJob, type DatabaseSpec } from '../data/database.ts';
+import { contractJob, schemaJob, type Schema } from '../data/schema.ts';
+import type { PublicSpec } from './api.ts';
 import { catalogJob, catalogRemovalJob, type CatalogEntry } from './catalog.ts';
 
 /** Steps that the services have in common. */
-
-interface DatabaseSpec extends Imaged {
-  readonly database: { readonly secretName?: string | undefined };
-}
 
 /** DBCreated. `plain`: the databases of a service that has more than the one called like it. */
 export function databaseStep<Spec extends DatabaseSpec>(plain?: readonly string[]): Step<Spec, 'database'> {
@@ -22,20 +16,25 @@ export function databaseStep<Spec extends DatabaseSpec>(plain?: readonly string[
   };
 }
 
-/** DBSynced. */
-export function schemaStep<Spec extends DatabaseSpec>(
-  image: (scope: Scope<Spec>) => string,
-  program: (scope: Scope<Spec>) => Omit<Program, 'name' | 'image'>,
-): Step<Spec, 'database'> {
+/** DBSynced. `plain`: as for `databaseStep`. */
+export function schemaStep<Spec extends DatabaseSpec>(part: Schema<Spec>): Step<Spec, 'database'> {
   return {
     about: 'The schema is that of the image.',
     needs: ['database'],
-    apply: [schemaJob<Spec>({ image, program })],
+    apply: [schemaJob<Spec>(part)],
   };
 }
 
+/** What runs on a schema, of which something may have to go once all of it is of a new release. */
+export function onSchema<Spec extends DatabaseSpec>(
+  schema: Schema<Spec>,
+  running: readonly Child<Spec>[],
+): readonly Child<Spec>[] {
+  return [...running, contractJob(schema, running)];
+}
+
 /** Bootstrapped: it builds on nothing but Keystone. */
-export function catalogStep<Spec>(entry: CatalogEntry<Spec>): Step<Spec, 'identity'> {
+export function catalogStep<Spec extends PublicSpec>(entry: CatalogEntry<Spec>): Step<Spec, 'identity'> {
   return {
     about: 'Its user and its entry in the catalog exist.',
     needs: ['identity'],

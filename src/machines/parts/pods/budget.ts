@@ -1,9 +1,8 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { Child, Finding } from '../../engine/child.ts';
+import type { Child } from '../../engine/child.ts';
 import { objectFor, selectorFor } from '../../engine/ownership.ts';
-import type { Scope } from '../../engine/scope.ts';
 import { applied } from '../applied.ts';
-import { optional } from '../optional.ts';
+import { besides, optional } from '../optional.ts';
 
 /**
  * Of several Pods of a workload without data, one at a time may be evicted, and one that does not work always; of a single
@@ -32,11 +31,7 @@ export function budget<Spec>(part: {
       },
     }),
   });
-  const look = (scope: Scope<Spec>): Finding => {
-    const found = child.look(scope);
-    return found.is === 'absent' ? { ...found, is: 'ready', settled: true } : found;
-  };
-  return optional({ ...child, look }, (scope) =>
+  return optional(besides(child), (scope) =>
     part.replicas(scope.cr.spec) > 1 ? undefined : { reason: 'NotNeeded', message: 'there is one Pod at most' },
   );
 }

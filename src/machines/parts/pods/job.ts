@@ -102,8 +102,19 @@ function heldBy<Spec>(scope: Scope<Spec>, child: Child<Spec>): 'at work' | Due |
 
 /** Complete or failed for good. */
 export function hasFinished(live: KubeObject): boolean {
+  return conditionOf(live, 'Complete') !== undefined || conditionOf(live, 'Failed') !== undefined;
+}
+
+function conditionOf(live: KubeObject, type: string): JobCondition | undefined {
   const { conditions = [] } = (live['status'] ?? {}) as JobStatus;
-  return conditions.some(({ type, status }) => (type === 'Complete' || type === 'Failed') && status === 'True');
+  return conditions.find((entry) => entry.type === type && entry.status === 'True');
+}
+
+/** Where a Job is, whatever it was made for. */
+export function courseOf(live: KubeObject, pods: readonly KubeObject[]): 'not begun' | 'at work' | 'failed' | 'done' {
+  if (conditionOf(live, 'Complete') !== undefined || hasSucceeded(live, pods)) return 'done';
+  if (hasFinished(live)) return 'failed';
+  return hasStarted(pods) ? 'at work' : 'not begun';
 }
 
 /**
@@ -116,7 +127,15 @@ function hasSucceeded(live: KubeObject, pods: readonly KubeObject[]): boolean {
 
 interface JobStatus {
   startTime?: string;
-  conditions?: { type: string; status: string; reason?: string; message?: string; lastTransitionTime?: string }[];
+  conditions?: JobCondition[];
+}
+
+interface JobCondition {
+  type: string;
+  status: string;
+  reason?: string;
+  message?: string;
+  lastTransitionTime?: string;
 }
 
 /** The nonce of a retry counts as acted on when a Job carries it: before that the request may have been lost. */
@@ -127,7 +146,7 @@ function answeredRetry<Spec>(scope: Scope<Spec>, child: Child<Spec>, finding: Fi
   return { learned: { ...finding.learned, handled: { retry: asked } } };
 }
 
-function isBlocked(key: Key | Blocked): key is Blocked {
+export function isBlocked(key: Key | Blocked): key is Blocked {
   return typeof key['blocked'] === 'object';
 }
 
@@ -175,9 +194,7 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
   }
   const conflict = conflictWith(scope, child, live, objectFor(scope, child, task.id));
   if (conflict !== undefined) return conflict;
-  const condition = (type: string) =>
-    ((live['status'] ?? {}) as JobStatus).conditions?.find((entry) => entry.type === type && entry.status === 'True');
-  const failed = condition('Failed');
+  const failed = conditionOf(live, 'Failed');
   if (!isFor) {
     if (!hasFinished(live) && hasStarted(pods)) {
       return waiting(by, `Job/${name} still runs for what was wanted before (${because})`, 'OldRunActive');
@@ -191,7 +208,7 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
       by,
     };
   }
-  const complete = condition('Complete');
+  const complete = conditionOf(live, 'Complete');
   const said = terminationMessage(pods)?.trim();
   const isAnswered = task.says === undefined || task.says.form.test(said ?? '');
   if (complete !== undefined && !isAnswered) {
@@ -218,7 +235,7 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
     return failure(scope, live, alone.at === undefined ? {} : { lastTransitionTime: alone.at }, pods, by);
   const trouble = troubleIn(pods);
   const kept = keptMetadata(scope, child, live);
-  if (condition('Suspended') !== undefined) {
+  if (conditionOf(live, 'Suspended') !== undefined) {
     // Not ours to undo: a queue may hold it until there is room.
     const message =
       `Job/${name} is suspended, by a queue or by somebody; to let it run: ` +
@@ -300,7 +317,7 @@ function succeeded(by: Finding['by']): Finding {
   return { is: 'ready', settled: true, reason: 'Succeeded', message: `Job/${by.name} has succeeded`, by };
 }
 
-function waiting(by: Finding['by'], message: string, reason: string): Finding {
+export function waiting(by: Finding['by'], message: string, reason: string): Finding {
   return { is: 'progressing', settled: false, reason, message, by };
 }
 

@@ -33,6 +33,7 @@ function cluster(hows: readonly How[], rest: Partial<Cluster>): Cluster {
 }
 
 describe('A cluster', () => {
+  const two = (): number => 2;
   const [well, lost, back, idle] = ['answers', 'lost', 'coming back', 'has no room'] as const;
 
   it.each([
@@ -45,10 +46,19 @@ describe('A cluster', () => {
       replicas: 1,
     },
     { what: 'tells the last one to leave, and lets it', of: [well, well, well], wanted: 1, members: 2, replicas: 3 },
-    { what: 'takes away who has left', of: [well, well, lost], wanted: 1, members: 2, replicas: 2 },
+    { what: 'takes away who has left', of: [well, well, lost], wanted: 1, told: two, members: 2, replicas: 2 },
+    { what: 'takes nobody away who was not told', of: [well, well, lost], wanted: 1, members: 2, replicas: 3 },
+    {
+      what: 'calls nobody back who was told, though another is lost',
+      of: [well, lost, lost],
+      wanted: 1,
+      told: two,
+      members: 2,
+      replicas: 3,
+    },
     { what: 'tells nobody to leave while another is away', of: [lost, well, well], wanted: 1, members: 3, replicas: 3 },
     { what: 'does not forget who was lost and comes back', of: [well, back, back], wanted: 1, members: 3, replicas: 3 },
-    { what: 'gives up who found no place', of: [well, idle, idle], wanted: 1, members: 1, replicas: 2 },
+    { what: 'gives up who found no place', of: [well, idle, idle], wanted: 1, told: two, members: 1, replicas: 2 },
     {
       what: 'whose set is gone is as large as it was, though Pods are gone too',
       of: [well],

@@ -14,9 +14,9 @@ export interface Cluster {
   readonly pods: readonly KubeObject[];
   /** How many there are to be in the end. */
   readonly wanted: number;
-  /** How many they were last told to be: without a set nobody else knows how many have data. */
+  /** How many they were last told to be, and the only one who knows how many have data where there is no set. */
   readonly told: () => number | undefined;
-  /** Who is one too many takes its leave of the others first, and answers nobody when it has. */
+  /** Who is told that it is one too many takes its leave of the others first, and answers nobody when it has. */
   readonly leaving: 'by itself' | undefined;
 }
 
@@ -25,21 +25,24 @@ export interface Cluster {
  * cluster before. One at a time leaves, from the last.
  */
 export function replicasNow(cluster: Cluster): number {
-  const { live, pods, wanted, leaving } = cluster;
-  const now = live === undefined ? (cluster.told() ?? (pods.length || wanted)) : wantedReplicas(live);
+  const { live, pods, wanted, told, leaving } = cluster;
+  const now = live === undefined ? (told() ?? (pods.length || wanted)) : wantedReplicas(live);
   if (now === wanted || now === 0 || wanted === 0) return wanted;
   if (wanted > now) return isSettled(live, pods, isReady) ? wanted : now;
   const last = memberAt(pods, now - 1);
-  const stays = leaving === 'by itself' && last !== undefined && isReady(last);
+  const stays = leaving === 'by itself' && ((told() ?? now) >= now || (last !== undefined && isReady(last)));
   return mayLeave(live, pods, last) && !stays ? now - 1 : now;
 }
 
 /** How many of them are to stay in the cluster: while one leaves by itself, one less than there are. */
 export function membersNow(cluster: Cluster): number {
-  const { live, pods, wanted, leaving } = cluster;
+  const { live, pods, wanted, told, leaving } = cluster;
   const now = replicasNow(cluster);
-  const isLess = leaving === 'by itself' && wanted < now && wanted > 0;
-  return isLess && mayLeave(live, pods, memberAt(pods, now - 1)) ? now - 1 : now;
+  if (leaving !== 'by itself' || wanted >= now || wanted === 0) return now;
+  // Who was told to leave may have begun to.
+  const before = told() ?? now;
+  if (before < now) return Math.max(before, wanted);
+  return mayLeave(live, pods, memberAt(pods, now - 1)) ? now - 1 : now;
 }
 
 /** As members read it. */

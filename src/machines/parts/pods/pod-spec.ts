@@ -10,7 +10,7 @@ import type {
 import type { Rule } from '../../engine/kind.ts';
 import { selectorFor } from '../../engine/ownership.ts';
 import type { Scope } from '../../engine/scope.ts';
-import { releaseFor, releaseOfPeer, type Imaged } from '../data/releases.ts';
+import { releaseFor, releaseOfPeer, versionInTag, type Imaged } from '../data/releases.ts';
 import type { Quantity } from '../spec.ts';
 import { has } from './template.ts';
 
@@ -207,8 +207,8 @@ function volumesFor(mounts: readonly Mount[]): { volumes: V1Volume[]; mounts: V1
 }
 
 /** An HTTP probe; Kubernetes takes 200–399 for well. */
-function httpProbe(path: string, port: number, timing: Partial<V1Probe> = {}): V1Probe {
-  return { httpGet: { path, port, scheme: 'HTTP' }, timeoutSeconds: 5, ...timing };
+function httpProbe(httpGet: NonNullable<V1Probe['httpGet']>, timing: Partial<V1Probe> = {}): V1Probe {
+  return { httpGet, timeoutSeconds: 5, ...timing };
 }
 
 /**
@@ -220,11 +220,12 @@ export function httpProbes(
   port: number,
   ready: string,
   alive = ready,
+  scheme: 'HTTP' | 'HTTPS' = 'HTTP',
 ): Pick<Program, 'startup' | 'readiness' | 'liveness'> {
   return {
-    startup: httpProbe(ready, port, { periodSeconds: 1, failureThreshold: 300 }),
-    readiness: httpProbe(ready, port, { periodSeconds: 5, failureThreshold: 6 }),
-    liveness: httpProbe(alive, port, { periodSeconds: 10, failureThreshold: 18, timeoutSeconds: 10 }),
+    startup: httpProbe({ path: ready, port, scheme }, { periodSeconds: 1, failureThreshold: 300 }),
+    readiness: httpProbe({ path: ready, port, scheme }, { periodSeconds: 5, failureThreshold: 6 }),
+    liveness: httpProbe({ path: alive, port, scheme }, { periodSeconds: 10, failureThreshold: 18, timeoutSeconds: 10 }),
   };
 }
 
@@ -260,7 +261,9 @@ export function siblingImage<Spec extends Imaged>(scope: Scope<Spec>, base: stri
 /** The same for an image that the one named cannot stand for: where nobody can tell what it is called, it is Kolla's. */
 export function besideImage<Spec extends Imaged>(scope: Scope<Spec>, base: string, name: string): string {
   const found = siblingImage(scope, base, name);
-  return found === scope.cr.spec.image ? kollaImage(scope, name, releaseFor(scope)) : found;
+  // The version of a server, such as 10.11, says nothing of another program.
+  const isVersioned = Number(versionInTag(found)) < 2000;
+  return isVersioned || found === scope.cr.spec.image ? kollaImage(scope, name, releaseFor(scope)) : found;
 }
 
 /** A digest names one image, and these are several. */

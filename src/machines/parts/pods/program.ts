@@ -1,4 +1,5 @@
 import { childName, type Scope } from '../../engine/scope.ts';
+import { authorityPaths } from '../data/encryption.ts';
 import type { Mount, Program } from './pod-spec.ts';
 
 /** Where the Python programs of an OpenStack service are in Kolla's images. */
@@ -11,11 +12,12 @@ export function bin(program: string): string {
 
 /**
  * Files of the resource's Secret `-config`, each by itself, so that what the image has in the same directory stays to
- * be seen; and a writable /tmp. `files` is path → key of the Secret.
+ * be seen; and a writable /tmp. `files` is path → key of the Secret. With them comes whom the program trusts.
  */
 export function configMounts<Spec>(scope: Scope<Spec>, files: Readonly<Record<string, string>>): Mount[] {
   const secret = childName(scope, 'config');
-  return [...Object.entries(files).map(([at, file]): Mount => ({ at, secret, file })), { at: '/tmp', empty: true }];
+  const all = Object.entries({ ...files, ...authorityPaths(scope) });
+  return [...all.map(([at, file]): Mount => ({ at, secret, file })), { at: '/tmp', empty: true }];
 }
 
 /**

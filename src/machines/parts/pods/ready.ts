@@ -15,8 +15,10 @@ export const readyPath = '/readyz';
  * Ready is who reaches the database, which every request needs: a Pod that alone has lost it is left out after half a
  * minute, and a loss that all of them share for as long leaves no Service empty.
  */
-export function asksDatabase(port: number, { readiness }: Pick<Program, 'readiness'>): Pick<Program, 'readiness'> {
-  return { readiness: { ...readiness, httpGet: { port, path: readyPath }, failureThreshold: 7 } };
+export function asksDatabase({ readiness }: Pick<Program, 'readiness'>): Pick<Program, 'readiness'> {
+  const { port = 0, scheme } = readiness?.httpGet ?? {};
+  const httpGet = { port, path: readyPath, ...(scheme === 'HTTPS' ? { scheme } : {}) };
+  return { readiness: { ...readiness, httpGet, failureThreshold: 7 } };
 }
 
 /** uwsgi would have this application answer in the place of one that could not be loaded, whatever is asked. Pods of Glance from before know no uwsgi. */

@@ -61,7 +61,7 @@ export function deploymentState(live: KubeObject): Rollout {
       progress === 'ReplicaSetUpdated' ||
       progress === 'NewReplicaSetCreated',
     message: seen
-      ? `${ofThem(updatedReplicas, availableReplicas, replicas)} of ${wanted} replicas available`
+      ? `${ofThem(updatedReplicas, availableReplicas, replicas)} of ${wanted} ${updatedReplicas < replicas ? 'new ' : ''}replicas available`
       : 'the change is not seen yet',
     ...(bad === undefined ? {} : { failed: failureIn(bad) }),
   };

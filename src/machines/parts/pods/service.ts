@@ -10,7 +10,7 @@ export function service<Spec>(part: {
   readonly suffix?: string;
   /** The id of the workload it leads to. */
   readonly to: string | ((scope: Scope<Spec>) => string);
-  readonly ports: Readonly<Record<string, number>>;
+  readonly ports: Readonly<Record<string, number>> | ((scope: Scope<Spec>) => Readonly<Record<string, number>>);
   readonly headless?: boolean;
   /** The Pod of a StatefulSet that it leads to, by its number: then it is a name of that one. */
   readonly member?: string;
@@ -32,7 +32,9 @@ export function service<Spec>(part: {
             ...selectorFor(scope, to(scope)),
             ...(part.member === undefined ? {} : { 'apps.kubernetes.io/pod-index': part.member }),
           },
-          ports: Object.entries(part.ports).map(([name, port]) => ({ name, port, protocol: 'TCP', targetPort: port })),
+          ports: Object.entries(typeof part.ports === 'function' ? part.ports(scope) : part.ports).map(
+            ([name, port]) => ({ name, port, protocol: 'TCP', targetPort: port }),
+          ),
         },
       },
     }),

@@ -21,6 +21,8 @@ const gains = [
   'ends without its application',
   'is kept apart',
   'has a chassis that pretends',
+  'upgrades its tables',
+  'speaks TLS',
 ] as const;
 
 type Gain = (typeof gains)[number];
@@ -28,6 +30,11 @@ type Gain = (typeof gains)[number];
 /** Whether Pods that are described in this scope are to have it. */
 export function has<Spec>({ gained = gains.length }: Scope<Spec>, gain: Gain): boolean {
   return gained > gains.indexOf(gain);
+}
+
+/** Whether the Pods of a workload that is there are described so. */
+export function hasGained(live: KubeObject, gain: Gain): boolean {
+  return gainedBy(live) > gains.indexOf(gain);
 }
 
 /** A Pod template, and what the workload around it says of it. */

@@ -1,6 +1,10 @@
 import type { Files } from '../../engine/child.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import { ini, type Text } from '../../engine/text.ts';
+import { tlsPort } from '../../engine/reached.ts';
+import { apiCertificateOf } from '../data/encryption.ts';
+import { answersPlain, portsOf, tlsDirectory } from '../openstack/api-tls.ts';
+import type { Secured } from '../spec.ts';
 import { httpProbes, type Mount, type Program } from './pod-spec.ts';
 import { bin } from './program.ts';
 import { asksDatabase, readyPath, readyScript, type Asking } from './ready.ts';
@@ -17,7 +21,7 @@ interface Server extends Asking {
 
 /** What a service under uwsgi reads, for the Secret `-config`; `name` where it has several servers. */
 export function uwsgiFiles<Spec>(scope: Scope<Spec>, server: Server, name = 'uwsgi.ini'): Files {
-  return { [name]: uwsgi(server), 'ready.py': [readyScript(scope, server)] };
+  return { [name]: uwsgi(server, scope.cr.spec as Secured), 'ready.py': [readyScript(scope, server)] };
 }
 
 /** Paths that the application answers by itself; `alive` is `up` unless said otherwise. */
@@ -35,7 +39,9 @@ export function uwsgiProgram<Spec>(
   const secret = childName(scope, 'config');
   const file = (each: string): Mount => ({ at: `${directory}/${each}`, secret, file: each });
   const asks = has(scope, 'asks the database');
-  const probes = httpProbes(port, answers.up, answers.alive);
+  const secured = scope.cr.spec as Secured;
+  const isPlain = answersPlain(secured);
+  const probes = httpProbes(isPlain ? port : tlsPort(port), answers.up, answers.alive, isPlain ? 'HTTP' : 'HTTPS');
   // In the application's own interpreter, or all that both load would be there twice.
   const beside = ['--single-interpreter', '--mount', `${readyPath}=${directory}/ready.py`];
   return {
@@ -45,10 +51,14 @@ export function uwsgiProgram<Spec>(
       `${directory}/${name}`,
       ...(asks ? [...beside, '--route', `^${readyPath}$ setapp:${readyPath}`] : []),
     ],
-    ports: { api: port },
+    ports: portsOf(secured, port),
     ...probes,
-    ...(asks ? asksDatabase(port, probes) : {}),
-    mounts: [file(name), ...(asks ? [file('ready.py')] : [])],
+    ...(asks ? asksDatabase(probes) : {}),
+    mounts: [
+      file(name),
+      ...(asks ? [file('ready.py')] : []),
+      ...(secured.tls === undefined ? [] : [{ at: tlsDirectory, secret: apiCertificateOf(scope) }]),
+    ],
   };
 }
 
@@ -71,11 +81,18 @@ const transfers = {
   'chunked-input-limit': 16 * 1024 * 1024,
 };
 
+/** Who is slow to shake hands is waited for a little longer than who is slow to ask. */
+function underTLS(port: number) {
+  const [certificate, key] = ['tls.crt', 'tls.key'].map((file) => `${tlsDirectory}/${file}`);
+  return { 'https-socket': `0.0.0.0:${tlsPort(port)},${certificate},${key}`, 'socket-timeout': 15 };
+}
+
 /** uwsgi for one WSGI module. */
-export function uwsgi(part: Omit<Server, keyof Asking>): Text {
+export function uwsgi(part: Omit<Server, keyof Asking>, secured: Secured = {}): Text {
   return ini({
     uwsgi: {
-      'http-socket': `0.0.0.0:${part.port}`,
+      ...(answersPlain(secured) ? { 'http-socket': `0.0.0.0:${part.port}` } : {}),
+      ...(secured.tls === undefined ? {} : underTLS(part.port)),
       module: part.module,
       virtualenv: '/var/lib/kolla/venv',
       master: true,

@@ -165,7 +165,7 @@ describe('a Deployment', () => {
     const other = pod('api', { containerStatuses: [{ name: 'api', state: { waiting: { reason: 'ErrImagePull' } } }] });
     const status = { ...up, replicas: 2, unavailableReplicas: 1 };
     expect(api.look(scope({ objects: [stored(api, {}, status), evicted, other] })).message).toBe(
-      'Deployment/a-api: 0 of 1 replicas available; Pod/a-api-x: ErrImagePull',
+      'Deployment/a-api: 0 of 1 new replicas available; Pod/a-api-x: ErrImagePull',
     );
   });
 

@@ -233,6 +233,27 @@ discovery.ForNode name=1:string
 discovery.ForZone name=1:string
 events.Event metadata=1:ObjectMeta eventTime=2:MicroTime series=3:*events.EventSeries reportingController=4:string reportingInstance=5:string action=6:string reason=7:string regarding=8:ObjectReference related=9:*ObjectReference note=10:string type=11:string deprecatedSource=12:EventSource deprecatedFirstTimestamp=13:Time deprecatedLastTimestamp=14:Time deprecatedCount=15:int
 events.EventSeries count=1:int lastObservedTime=2:MicroTime
+networking.HTTPIngressPath path=1:string pathType=3:*string backend=2:networking.IngressBackend
+networking.HTTPIngressRuleValue paths=1:[]networking.HTTPIngressPath
+networking.IPBlock cidr=1:string except=2:[]string
+networking.Ingress metadata=1:ObjectMeta spec=2:networking.IngressSpec status=3:networking.IngressStatus
+networking.IngressBackend service=4:*networking.IngressServiceBackend resource=3:*TypedLocalObjectReference
+networking.IngressLoadBalancerIngress ip=1:string hostname=2:string ports=4:[]networking.IngressPortStatus
+networking.IngressLoadBalancerStatus ingress=1:[]networking.IngressLoadBalancerIngress
+networking.IngressPortStatus port=1:int protocol=2:string error=3:*string
+networking.IngressRule host=1:string =2:networking.IngressRuleValue
+networking.IngressRuleValue http=1:*networking.HTTPIngressRuleValue
+networking.IngressServiceBackend name=1:string port=2:networking.ServiceBackendPort
+networking.IngressSpec ingressClassName=4:*string defaultBackend=1:*networking.IngressBackend tls=2:[]networking.IngressTLS rules=3:[]networking.IngressRule
+networking.IngressStatus loadBalancer=1:networking.IngressLoadBalancerStatus
+networking.IngressTLS hosts=1:[]string secretName=2:string
+networking.NetworkPolicy metadata=1:ObjectMeta spec=2:networking.NetworkPolicySpec
+networking.NetworkPolicyEgressRule ports=1:[]networking.NetworkPolicyPort to=2:[]networking.NetworkPolicyPeer
+networking.NetworkPolicyIngressRule ports=1:[]networking.NetworkPolicyPort from=2:[]networking.NetworkPolicyPeer
+networking.NetworkPolicyPeer podSelector=1:*LabelSelector namespaceSelector=2:*LabelSelector ipBlock=3:*networking.IPBlock
+networking.NetworkPolicyPort protocol=1:*string port=2:*IntOrString endPort=3:*int
+networking.NetworkPolicySpec podSelector=1:LabelSelector ingress=2:[]networking.NetworkPolicyIngressRule egress=3:[]networking.NetworkPolicyEgressRule policyTypes=4:[]string
+networking.ServiceBackendPort name=1:string number=2:int
 policy.PodDisruptionBudget metadata=1:ObjectMeta spec=2:policy.PodDisruptionBudgetSpec status=3:policy.PodDisruptionBudgetStatus
 policy.PodDisruptionBudgetSpec minAvailable=1:*IntOrString selector=2:*LabelSelector maxUnavailable=3:*IntOrString unhealthyPodEvictionPolicy=4:*string
 policy.PodDisruptionBudgetStatus observedGeneration=1:int disruptedPods=2:{}Time disruptionsAllowed=3:int currentHealthy=4:int desiredHealthy=5:int expectedPods=6:int conditions=7:[]Condition

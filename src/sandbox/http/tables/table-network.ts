@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { recordAt, recordsAt } from '../../json.ts';
-import { AGE, age, column, count, NAME, NONE, type Printers, text, wide } from './table-printer.ts';
+import { AGE, age, column, count, labelText, NAME, NONE, type Printers, text, wide } from './table-printer.ts';
 
 export const NETWORK_PRINTERS: Printers = {
   Node: {
@@ -43,6 +43,24 @@ export const NETWORK_PRINTERS: Printers = {
         '<unset>',
       );
       return [slice.metadata.name, text(slice['addressType']), ports, addresses, age(slice, now)];
+    },
+  },
+  Ingress: {
+    columns: [NAME, column('Class'), column('Hosts'), column('Address'), column('Ports'), AGE],
+    cells: (ingress, now) => {
+      const { ingressClassName = NONE, tls } = recordAt(ingress, 'spec');
+      const hosts = recordsAt(ingress, 'spec', 'rules').flatMap(({ host }) => (host === undefined ? [] : [text(host)]));
+      const given = recordsAt(ingress, 'status', 'loadBalancer', 'ingress');
+      const addresses = given.map(({ ip, hostname }) => text(ip ?? hostname)).join();
+      const ports = tls === undefined ? '80' : '80, 443';
+      return [ingress.metadata.name, ingressClassName, some(hosts, '*'), addresses, ports, age(ingress, now)];
+    },
+  },
+  NetworkPolicy: {
+    columns: [NAME, column('Pod-Selector'), AGE],
+    cells: (policy, now) => {
+      const { matchLabels } = recordAt(policy, 'spec', 'podSelector');
+      return [policy.metadata.name, labelText(matchLabels), age(policy, now)];
     },
   },
 };

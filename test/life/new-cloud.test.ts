@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { plugin } from '../support/plugin.ts';
-import { condition, installOperator, makeNamespace } from './cloud.ts';
-import { dump } from './dump.ts';
-import { apply, cluster, kubectl, list, within } from './kubectl.ts';
-import { ask } from './openstack.ts';
-import { others } from './tried.ts';
+import { condition, installOperator, makeNamespace } from '../node/cloud.ts';
+import { dump } from '../node/dump.ts';
+import { apply, kubectl, list, within } from '../node/kubectl.ts';
+import { ask } from '../node/openstack.ts';
+import { others } from '../node/tried.ts';
+import { verified, verify } from '../node/whole-cloud.ts';
 
 const name = 'cloud';
 const controlPlane = `openstackcontrolplane/${name}`;
@@ -59,10 +59,7 @@ describe.each(others)('A cloud of OpenStack %s', (release) => {
   });
 
   it('is verified as a user would, and nothing of that is left', async () => {
-    const said = await plugin(cluster().kubeconfig, 'verify', '-n', cloud);
-    console.log(said);
-    const steps = [...said.matchAll(/^(\w+) +(ok|FAILED) /gm)].map(([, step, ends]) => `${step} ${ends}`);
-    expect(steps).toEqual(['token ok', 'image ok', 'network ok', 'server ok', 'clean ok']);
+    expect(await verify(cloud)).toEqual(verified);
     const left =
       'openstack server list --all -f value; openstack image list -f value; openstack flavor list --all -f value';
     expect(await lines(`${left}; openstack network list -f value; echo nothing`)).toEqual(['nothing']);

@@ -1,0 +1,62 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { cliFor } from '../../test/support/cli.ts';
+import { conditionOf, isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { Annotation } from '../machines/engine/annotations.ts';
+import type { Cli } from './cli.ts';
+import { run } from './run.ts';
+
+let cloud: TestCloud;
+let out: string;
+let err: string;
+let ran: (readonly string[])[];
+
+beforeEach(async () => {
+  cloud = await testCloud();
+  await cloud.start();
+  await cloud.apply('MariaDB', 'mariadb');
+  ran = [];
+});
+
+function say(args: readonly string[], more: Partial<Cli> = {}): Promise<number> {
+  [out, err] = ['', ''];
+  const kubectl = (command: readonly string[]): Promise<number> => Promise.resolve(ran.push(command) - ran.length);
+  const complain = (text: string): void => void (err += text);
+  const cli = cliFor({ client: cloud.admin, clock: cloud.clock }, (text) => void (out += text), {
+    kubectl,
+    complain,
+    ...more,
+  });
+  return run(['backup', ...args], cli);
+}
+
+const mariadb = () => cloud.cr('MariaDB', 'mariadb');
+const noted = () => mariadb()?.metadata.annotations?.[Annotation.backedUpAt];
+
+describe('kubectl openstack backup', () => {
+  it('has a server that answers print its databases, and the resource says when that was', async () => {
+    expect(await say([])).toBe(1);
+    expect(err).toContain('no server of MariaDB/mariadb answers: kubectl openstack why');
+    await cloud.clock.until(() => isReady(mariadb()), 600_000);
+    expect(conditionOf(mariadb(), 'BackedUp')).toMatchObject({ status: 'Unknown', reason: 'NoCopyKnown' });
+    const at = new Date(cloud.clock.now()).toISOString();
+    expect(await say(['mariadb'])).toBe(0);
+    expect(ran.map((command) => command.slice(0, 8))).toEqual([
+      ['exec', '-n', 'default', 'mariadb-0', '-c', 'mariadb', '--', 'sh'],
+    ]);
+    expect([out, noted()]).toEqual(['', at]);
+    await cloud.clock.advance(60_000);
+    expect(conditionOf(mariadb(), 'BackedUp')).toMatchObject({
+      status: 'True',
+      message: expect.stringContaining(`made at ${at.slice(0, 16)}Z`),
+    });
+  });
+
+  it('notes nothing where the copy was broken off, and prints none on a terminal', async () => {
+    await cloud.clock.until(() => isReady(mariadb()), 600_000);
+    expect(await say([], { kubectl: () => Promise.resolve(1) })).toBe(1);
+    expect(err).toContain('the copy is not whole');
+    expect(await say([], { isTerminal: true })).toBe(3);
+    expect(err).toContain('kubectl openstack backup > cloud.sql');
+    expect([noted(), ran]).toEqual([undefined, []]);
+  });
+});

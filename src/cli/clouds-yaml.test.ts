@@ -1,0 +1,158 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { cliFor } from '../../test/support/cli.ts';
+import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import type { KubeClient } from '../kube/client.ts';
+import { ApiError } from '../kube/errors.ts';
+import { Builtin } from '../kube/object.ts';
+import { run } from './run.ts';
+
+let cloud: TestCloud;
+let client: KubeClient;
+let out: string;
+let err: string;
+
+beforeEach(async () => {
+  cloud = await testCloud();
+  client = cloud.admin;
+});
+
+async function say(...args: string[]): Promise<number> {
+  [out, err] = ['', ''];
+  const complain = (text: string): void => void (err += text);
+  const cli = cliFor({ client, clock: cloud.clock }, (text) => void (out += text), { complain });
+  let code: number | undefined;
+  const ended = run(['clouds-yaml', ...args], cli).then((ends) => (code = ends));
+  await cloud.clock.until(() => code !== undefined, 60_000);
+  return ended;
+}
+
+async function bringUp(spec: object = {}): Promise<void> {
+  await cloud.start();
+  for (const kind of ['MariaDB', 'Memcached', 'Keystone'])
+    await cloud.apply(kind, kind.toLowerCase(), kind === 'Keystone' ? spec : {});
+  await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
+}
+
+/** As Keystones are where something leads in from outside. */
+function withPublicEndpoint(publicEndpoint: string): KubeClient {
+  const { admin } = cloud;
+  const list = async (...asked: Parameters<KubeClient['list']>) => {
+    const found = await admin.list(...asked);
+    return {
+      ...found,
+      items: found.items.map((cr) => ({ ...cr, status: { ...(cr['status'] as object), publicEndpoint } })),
+    };
+  };
+  return { ...admin, list: list as KubeClient['list'] };
+}
+
+describe('kubectl openstack clouds-yaml', () => {
+  it('prints how admin logs in to a control plane, called like that, and nothing else', async () => {
+    await cloud.start();
+    await cloud.apply('OpenStackControlPlane', 'cloud', { region: 'north', ovnNetwork: {} });
+    await cloud.clock.until(() => cloud.cr('OpenStackControlPlane', 'cloud')?.['status'] !== undefined, 60_000);
+    expect(await say()).toBe(1);
+    expect(err).toContain('there is no Keystone here yet');
+
+    await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'cloud-keystone')), 600_000);
+    await cloud.clock.advance(60_000);
+    const { data } = cloud.get(Builtin.Secret, 'cloud-keystone-admin-password') as { data?: Record<string, string> };
+    const password = Buffer.from(data?.['password'] ?? '', 'base64').toString();
+    expect(password).toHaveLength(32);
+    const auth_url = `http://cloud-keystone-api.${namespace}.svc:5000/v3`;
+    for (const words of [[], ['cloud'], ['oscp/cloud'], ['cloud-keystone'], ['keystone/cloud-keystone']]) {
+      expect(await say(...words)).toBe(0);
+      expect(parse(out)).toEqual({
+        clouds: {
+          cloud: {
+            auth: {
+              auth_url,
+              username: 'admin',
+              password,
+              project_name: 'admin',
+              user_domain_name: 'Default',
+              project_domain_name: 'Default',
+            },
+            region_name: 'north',
+            interface: 'internal',
+            identity_api_version: 3,
+          },
+        },
+      });
+      // That no operator holds a Lease is said, too, but not in the file.
+      expect(err).toContain('no operator has ever led here');
+      expect(err).toContain(`${auth_url} answers inside the cluster only`);
+      expect(err).not.toContain(password);
+    }
+    expect(await say('nova/cloud-nova')).toBe(3);
+  });
+
+  it('takes the public address where there is one, unless told otherwise', async () => {
+    await bringUp();
+    client = withPublicEndpoint('https://keystone.example.org/v3');
+    expect(await say()).toBe(0);
+    expect(parse(out)).toMatchObject({
+      clouds: { keystone: { auth: { auth_url: 'https://keystone.example.org/v3' }, interface: 'public' } },
+    });
+    expect(err).not.toContain('inside the cluster');
+    expect(await say('--internal')).toBe(0);
+    expect(parse(out)).toMatchObject({
+      clouds: { keystone: { auth: { auth_url: 'http://keystone-api.default.svc:5000/v3' }, interface: 'internal' } },
+    });
+    expect(err).toContain('inside the cluster');
+  });
+
+  it('asks which, where there are several', async () => {
+    await bringUp();
+    await cloud.apply('Keystone', 'another');
+    expect(await say()).toBe(3);
+    expect(err).toContain('say which Keystone: another, keystone');
+    expect(await say('nobody')).toBe(3);
+    expect(err).toContain("there is no 'nobody' here; there is mariadb/mariadb, memcached/memcached, keystone/another");
+    expect(await say('another')).toBe(1);
+    expect(err).toMatch(
+      /^nobody can log in to Keystone\/another now: .+\n.* why -n default keystone\/another tells more\n$/,
+    );
+    expect(out).toBe('');
+    expect(await say('keystone')).toBe(0);
+  });
+
+  it('is there while Keystone answers, though it is not Ready', async () => {
+    await bringUp({ replicas: 2 });
+    cloud.world.faults.begin('image-missing:keystone-api');
+    await cloud.apply('Keystone', 'keystone', { replicas: 3 });
+    await cloud.clock.until(() => !isReady(cloud.cr('Keystone', 'keystone')), 60_000);
+    expect(await say()).toBe(0);
+    await cloud.apply('Keystone', 'keystone', { replicas: 0 });
+    const isAvailable = () => conditionOf(cloud.cr('Keystone', 'keystone'), 'Available')?.status === 'True';
+    await cloud.clock.until(() => !isAvailable(), 60_000);
+    expect(await say()).toBe(1);
+    expect(err).toContain(
+      'nobody can log in to Keystone/keystone now: Deployment/keystone-api is to have no Pod\nkubectl openstack why',
+    );
+  });
+
+  it('says what is wrong with the Secret', async () => {
+    const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name: 'mine' } };
+    await client.create(Builtin.Secret, { ...secret, data: { password: Buffer.from('no: "1"').toString('base64') } });
+    await bringUp({ adminPasswordSecretName: 'mine' });
+    expect(await say()).toBe(0);
+    expect(parse(out)).toMatchObject({ clouds: { keystone: { auth: { password: 'no: "1"' } } } });
+
+    const { admin } = cloud;
+    const get: typeof admin.get = (type, ...rest) =>
+      type.kind === 'Secret' ? Promise.reject(new ApiError('Forbidden', 'no')) : admin.get(type, ...rest);
+    client = { ...admin, get };
+    expect(await say()).toBe(3);
+    expect(err).toContain('you may not read Secret/mine, which has the password: ask for the right to get it');
+
+    client = admin;
+    await admin.delete(Builtin.Secret, { namespace, name: 'mine' });
+    expect(await say()).toBe(1);
+    expect(err).toContain(
+      "there is no Secret/mine with the key 'password'\nkubectl openstack why -n default keystone/keystone",
+    );
+    expect(out).toBe('');
+  });
+});

@@ -1,0 +1,170 @@
+import type { V1NetworkPolicyPeer, V1PodSpec, V1ServiceSpec } from '@kubernetes/client-node';
+import { beforeAll, expect, it } from 'vitest';
+import { conditionOf, isReady, namespace, testCloud } from '../../test/support/cloud.ts';
+import { Builtin } from '../kube/object.ts';
+import { kinds } from './index.ts';
+import { defaultSettings } from './engine/settings.ts';
+
+/** What Pods are made of, and where they run. */
+interface Template {
+  readonly maker: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly spec: V1PodSpec;
+}
+
+interface Policy {
+  readonly podSelector: { readonly matchLabels: Readonly<Record<string, string>> };
+  readonly ingress: readonly {
+    readonly from?: readonly V1NetworkPolicyPeer[];
+    readonly ports?: readonly { readonly port: number }[];
+  }[];
+}
+
+const kindLabel = 'app.kubernetes.io/name';
+const nodeCIDRs = ['10.0.0.0/24'];
+const stranger: Template = { maker: 'a stranger', labels: { app: 'other' }, spec: { containers: [] } };
+
+let templates: readonly Template[];
+let services: readonly (V1ServiceSpec & { name: string })[];
+let policies: readonly Policy[];
+/** By name, and by key. */
+let secrets: ReadonlyMap<string, Readonly<Record<string, string>>>;
+
+beforeAll(async () => {
+  const labels = {
+    'openstack.k8s.io/network': `${namespace}.c-ovn`,
+    'openstack.k8s.io/compute': `${namespace}.c-nova`,
+  };
+  const cloud = await testCloud({ nodes: ['a', 'b', 'c'].map((name) => ({ name, labels })) });
+  const enforce = { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } } };
+  await cloud.admin.mergePatch(Builtin.Namespace, { name: namespace }, enforce);
+  const operator = await cloud.start({ settings: { ...defaultSettings, allowPrivileged: true } });
+  await cloud.apply('OpenStackControlPlane', 'c', {
+    ovnNetwork: {},
+    availability: 'HA',
+    nova: { virtType: 'qemu' },
+    networkPolicy: { nodeCIDRs },
+  });
+  const cr = () => cloud.cr('OpenStackControlPlane', 'c');
+  const isUp = await cloud.clock.until(() => isReady(cr()), 1_800_000);
+  expect(isUp, conditionOf(cr(), 'Ready')?.message).toBe(true);
+  const list = (type: Parameters<typeof cloud.world.api.store.list>[0]) => cloud.world.api.store.list(type, namespace);
+  const makers = [Builtin.Deployment, Builtin.StatefulSet, Builtin.DaemonSet, Builtin.Job].flatMap(list);
+  templates = makers.map((maker) => {
+    const { template } = maker['spec'] as {
+      template: { metadata: { labels: Record<string, string> }; spec: V1PodSpec };
+    };
+    return { maker: `${maker.kind}/${maker.metadata.name}`, labels: template.metadata.labels, spec: template.spec };
+  });
+  services = list(Builtin.Service).map(({ metadata: { name }, ...rest }) => {
+    const spec = rest['spec'] as V1ServiceSpec;
+    // Of the members of a cluster each has a Service, and all are alike.
+    const { 'apps.kubernetes.io/pod-index': _, ...selector } = spec.selector ?? {};
+    return { ...spec, selector, name };
+  });
+  policies = list(Builtin.NetworkPolicy).map((policy) => policy['spec'] as Policy);
+  secrets = new Map(
+    list(Builtin.Secret).map((secret) => [secret.metadata.name, secret['data'] as Record<string, string>]),
+  );
+  operator.kill();
+  cloud.world.stop();
+}, 120_000);
+
+it('lets every Pod reach what its configuration names, and no kind reach what none of its Pods needs', () => {
+  const used = new Set<string>();
+  for (const from of templates) {
+    for (const [service, port] of namedIn(from)) {
+      const targets = templates.filter(({ labels }) => has(labels, service.selector ?? {}));
+      expect(targets, `${from.maker} names ${service.name}`).not.toEqual([]);
+      const shut = targets.filter((to) => !mayReach(from, to, port)).map(({ maker }) => maker);
+      expect(shut, `${from.maker} → ${service.name}:${port}`).toEqual([]);
+      for (const to of targets) used.add(edge(from, to, port));
+    }
+  }
+  const inner = services.flatMap(({ selector = {}, ports = [] }) =>
+    ports.flatMap(({ port }) => templates.filter((to) => has(to.labels, selector)).map((to) => ({ to, port }))),
+  );
+  const open = inner.filter(({ to, port }) => !mayReach(stranger, to, port));
+  const edges = new Set(
+    templates.flatMap((from) =>
+      open
+        .filter(({ to, port }) => kindOf(from) !== kindOf(to) && mayReach(from, to, port))
+        .map(({ to, port }) => edge(from, to, port)),
+    ),
+  );
+  // Metadata agents name no port; computes that pretend are none of this cloud; and clients from before speak no TLS.
+  const unnamed = [...edges].filter((one) => !used.has(one)).toSorted();
+  const plain = ['a node', 'neutron', 'nova'].map((from) => `${from} → rabbitmq:5672`);
+  expect(unnamed).toEqual(['a node → nova:8775', ...plain, 'nova → ovnnetwork:6642'].toSorted());
+  expect(edges.size).toBeGreaterThan(10);
+});
+
+it('lets strangers reach the APIs and nothing else', () => {
+  const open = services.flatMap(({ name, selector = {}, ports = [] }) =>
+    ports
+      .filter(({ port }) => templates.some((to) => has(to.labels, selector) && mayReach(stranger, to, port)))
+      .map(({ port }) => `${name}:${port}`),
+  );
+  expect(open.toSorted()).toEqual([
+    'c-glance-api:9292',
+    'c-keystone-api:5000',
+    'c-neutron-server:9696',
+    'c-nova-api:8774',
+    'c-nova-novncproxy:6080',
+    'c-placement-api:8778',
+  ]);
+});
+
+it('there is a policy for the Pods of every kind', () => {
+  const open = kinds.filter(
+    ({ plan, children }) => plan.scales !== undefined && !children.some(({ id }) => id === 'network-policy'),
+  );
+  expect(open.map(({ type }) => type.kind)).toEqual([]);
+});
+
+/** As an implementation of NetworkPolicy decides. */
+function mayReach(from: Template, to: Template, port: number): boolean {
+  const about = policies.filter(({ podSelector }) => has(to.labels, podSelector.matchLabels));
+  if (about.length === 0 || to.spec.hostNetwork === true) return true;
+  return about
+    .flatMap(({ ingress }) => ingress)
+    .some(
+      ({ from: peers, ports }) =>
+        (ports === undefined || ports.some((one) => one.port === port)) &&
+        (peers === undefined ||
+          peers.some(({ podSelector, ipBlock }) =>
+            from.spec.hostNetwork === true
+              ? nodeCIDRs.includes(ipBlock?.cidr ?? '')
+              : podSelector !== undefined &&
+                has(from.labels, podSelector.matchLabels ?? {}) &&
+                (podSelector.matchExpressions ?? []).every(({ key, values }) =>
+                  values?.includes(from.labels[key] ?? ''),
+                ),
+          )),
+    );
+}
+
+/** The Services that a Pod's files, environment and commands name, by name or address, with the port. */
+function namedIn({ spec }: Template): [V1ServiceSpec & { name: string }, number][] {
+  const files = (spec.volumes ?? []).flatMap(({ secret }) => {
+    const data = secrets.get(secret?.secretName ?? '') ?? {};
+    const keys = secret?.items?.map(({ key }) => key) ?? Object.keys(data);
+    return keys.map((key) => Buffer.from(data[key] ?? '', 'base64').toString());
+  });
+  const text = [JSON.stringify([spec.containers, spec.initContainers]), ...files].join('\n');
+  const found = [
+    ...text.matchAll(/([a-z][a-z0-9-]*)\.default\.svc:(\d+)/g),
+    ...text.matchAll(/(10\.96\.\d+\.\d+):(\d+)/g),
+    ...text.matchAll(/host = ([a-z0-9-]+)\.default\.svc\nport = (\d+)/g),
+  ];
+  return found.flatMap(([, host, port]) => {
+    const service = services.find(({ name, clusterIP }) => name === host || clusterIP === host);
+    return service === undefined ? [] : [[service, Number(port)]];
+  });
+}
+
+const has = (labels: Readonly<Record<string, string>>, wanted: Readonly<Record<string, string>>): boolean =>
+  Object.entries(wanted).every(([name, value]) => labels[name] === value);
+const kindOf = ({ labels, spec }: Template): string =>
+  spec.hostNetwork === true ? 'a node' : (labels[kindLabel] ?? '');
+const edge = (from: Template, to: Template, port: number): string => `${kindOf(from)} → ${kindOf(to)}:${port}`;

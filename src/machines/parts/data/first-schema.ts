@@ -1,0 +1,75 @@
+import type { Program } from '../pods/pod-spec.ts';
+import { venv } from '../pods/program.ts';
+import type { Database } from './database.ts';
+
+const password = '/etc/database/password';
+
+/**
+ * Runs a command that makes and upgrades schemas. MariaDB takes back no change of a table, and OpenStack's programs write down
+ * a step after it: once the first one has died on its way, each further try meets its tables and fails. So an empty
+ * database is marked before, in the comment of the table where its version stands, which whoever restores a copy replaces.
+ * One that is still marked has never been of use to anybody, and is emptied.
+ */
+const program = `import json
+import subprocess
+import sys
+
+import sqlalchemy
+
+host, user, names, status, *command = sys.argv[1:]
+status = json.loads(status)
+with open("${password}", encoding="utf-8") as file:
+    url = sqlalchemy.URL.create("mysql+pymysql", user, file.read(), host, 3306)
+engine = sqlalchemy.create_engine(url, isolation_level="AUTOCOMMIT", poolclass=sqlalchemy.NullPool)
+mark = "its first schema is not complete"
+tables = sqlalchemy.text("SELECT table_name, table_comment FROM information_schema.tables WHERE table_schema = :name")
+unfinished = []
+with engine.connect() as connection:
+    connection.exec_driver_sql("SET FOREIGN_KEY_CHECKS = 0")
+    for name in names.split(","):
+        found = {table: comment for table, comment in connection.execute(tables, {"name": name})}
+        if not found:
+            connection.exec_driver_sql(
+                f"CREATE TABLE \`{name}\`.alembic_version (version_num VARCHAR(32) NOT NULL, "
+                f"CONSTRAINT alembic_version_pkc PRIMARY KEY (version_num)) COMMENT = '{mark}'"
+            )
+        elif found.pop("alembic_version", None) == mark:
+            print(f"the first schema of {name} was broken off, and is made from the beginning", flush=True)
+            for table in found:
+                connection.exec_driver_sql(f"DROP TABLE \`{name}\`.\`{table}\`")
+            connection.exec_driver_sql(f"DELETE FROM \`{name}\`.alembic_version")
+        else:
+            continue
+        unfinished.append(name)
+if status:
+    # 0 is well, 1 has warnings, 255 is an error of the check itself, as that of Glance 33.
+    if subprocess.run([*status, "upgrade", "check"], check=False).returncode == 2:
+        sys.exit("nothing was changed: see above what has to be done before the upgrade")
+is_newer = False
+with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace") as running:
+    for line in running.stdout:
+        print(line, end="", flush=True)
+        is_newer = is_newer or "Can't locate revision" in line
+if running.returncode != 0:
+    if is_newer:
+        print("nothing was changed: this database is of a later release than these programs; name that release, or put back a copy of this one")
+    sys.exit(running.returncode)
+with engine.connect() as connection:
+    for name in unfinished:
+        connection.exec_driver_sql(f"ALTER TABLE \`{name}\`.alembic_version COMMENT = ''")
+`;
+
+/** The program, which may be broken off at any moment of the first schema. `status`: what is asked before, if anything. */
+export function fromTheBeginning(
+  database: Database,
+  { command, mounts, ...rest }: Program,
+  status: readonly string[],
+): Program {
+  const { secret, key } = database.password('url');
+  const { host, user, names } = database;
+  return {
+    ...rest,
+    command: [`${venv}/bin/python3`, '-c', program, host, user, names.join(','), JSON.stringify(status), ...command],
+    mounts: [...mounts, { at: password, secret, file: key }],
+  };
+}

@@ -1,0 +1,59 @@
+import type { KubeObject } from '../../../kube/object.ts';
+import type { Files } from '../../engine/child.ts';
+import type { Scope } from '../../engine/scope.ts';
+import type { Ini } from '../../engine/text.ts';
+import { transportOf } from '../data/transport.ts';
+
+/** What a client of OVN's databases reads of their OVNNetwork. */
+export interface Network {
+  readonly name: string;
+  readonly northboundDBAddresses?: string;
+  readonly southboundDBAddresses?: string;
+}
+
+/** The options of Neutron that name them, and their keys in the Secret that all who may speak to these databases have. */
+const credentials = { private_key: 'tls.key', certificate: 'tls.crt', ca_cert: 'ca.crt' } as const;
+
+const path = (key: string): string => `/etc/openstack/ovn/${key}`;
+const file = (key: string): string => `ovn-${key}`;
+
+/** The OVNNetwork that Neutron uses. */
+export function networkOf<Spec>(scope: Scope<Spec>): Network {
+  const { name, object } = scope.peer('network');
+  return networkIn(name, object);
+}
+
+export function networkIn(name: string, object: KubeObject | undefined): Network {
+  return { ...(object?.['status'] as Partial<Network> | undefined), name };
+}
+
+/** Databases of an older version let everybody in, without TLS. */
+export function asksWho({ southboundDBAddresses = '' }: Network): boolean {
+  return southboundDBAddresses.startsWith('ssl:');
+}
+
+/** Of `[ovn]`: where these databases are, and who it is that asks. */
+export function ovnSection(network: Network, ...databases: readonly ('nb' | 'sb')[]): Ini[string] {
+  const { northboundDBAddresses: nb = '', southboundDBAddresses: sb = '' } = network;
+  const shown = asksWho(network) ? Object.entries(credentials) : [];
+  const options = databases.flatMap((database) => [
+    [`ovn_${database}_connection`, { nb, sb }[database]],
+    ...shown.map(([option, key]) => [`ovn_${database}_${option}`, path(key)]),
+  ]);
+  return Object.fromEntries(options) as Ini[string];
+}
+
+/** Path → key of the Secret `-config`, of what those options name. */
+export function ovnPaths(network: Network): Readonly<Record<string, string>> {
+  if (!asksWho(network)) return {};
+  return Object.fromEntries(Object.values(credentials).map((key) => [path(key), file(key)]));
+}
+
+export function ovnFiles(network: Network): Files {
+  if (!asksWho(network)) return {};
+  const { name } = network;
+  const secret = transportOf({ name });
+  return Object.fromEntries(
+    Object.values(credentials).map((key) => [file(key), [{ secret, key, of: `OVNNetwork/${name}`, as: 'pem' }]]),
+  );
+}

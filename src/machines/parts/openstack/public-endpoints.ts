@@ -1,0 +1,120 @@
+import type { KubeObject, ResourceType } from '../../../kube/object.ts';
+import type { Child } from '../../engine/child.ts';
+import type { Kind } from '../../engine/kind.ts';
+import { objectFor, selectorFor } from '../../engine/ownership.ts';
+import { childName, type Scope } from '../../engine/scope.ts';
+import { applied } from '../applied.ts';
+import { forEach } from '../several.ts';
+import type { PublicEndpoints } from './public-spec.ts';
+import { outsideOf, ways, type Way } from './ways-in.ts';
+
+/** How users reach the APIs of a cloud from outside of the cluster. */
+
+interface Published {
+  readonly endpoints?: { readonly public?: PublicEndpoints | undefined } | undefined;
+}
+
+/** A service with an API, and the name that its resource has behind that of the cloud. */
+export interface PublicApi {
+  readonly id: string;
+  readonly kind: Kind;
+}
+
+/** What lets users in, an object for each API, by the way that the spec names. What is there of another way goes. */
+export function publicChildren<Spec extends Published>(apis: readonly PublicApi[]): readonly Child<Spec>[] {
+  return ways.map((way) =>
+    forEach<Spec>({
+      id: way.id,
+      names: ({ endpoints }) => (endpoints?.public?.[way.field] === undefined ? [] : apis.map(({ id }) => id)),
+      child: (id, name) => entrance(way, id, name, apis),
+    }),
+  );
+}
+
+function entrance<Spec extends Published>(way: Way, id: string, name: string, apis: readonly PublicApi[]): Child<Spec> {
+  const { type, suffix, annotations: annotationsFor, closed } = way;
+  return applied<Spec>({
+    id,
+    suffix: suffix === undefined ? name : `${name}-${suffix}`,
+    type,
+    want: (scope, self) => {
+      const api = apis.find((one) => one.id === name);
+      const wanted = scope.cr.spec.endpoints?.public;
+      if (api === undefined || wanted === undefined) throw new Error(`there is no way in to '${name}'`);
+      if (!scope.lookup.isServed(type)) return { blocked: unknownKind(type, self.nameIn(scope), scope.now) };
+      const spec = way.spec(behind(scope, api, wanted), wanted);
+      return { object: { ...objectFor(scope, self, id), spec }, told: annotationsFor?.(wanted) };
+    },
+    // Who leads users in fills in what else it needs.
+    complete: (_, live) => live,
+    judge: (scope, live) => {
+      const at = `${live.kind}/${live.metadata.name}`;
+      const [host] = hostsOf(name, scope.cr.spec.endpoints?.public);
+      const found = closed(live, host);
+      if (found === undefined)
+        return {
+          is: 'ready',
+          settled: true,
+          reason: OPEN,
+          message: `${at} leads in`,
+          learned: { settled: { [id]: OPEN } },
+        };
+      const settled = scope.record.settled[id] === OPEN;
+      return { ...found, is: 'progressing', settled, message: `${at}: ${found.message}` };
+    },
+  });
+}
+
+const OPEN = 'Open';
+
+/** It may be installed at any time, and nothing else tells of it. */
+function unknownKind({ kind, group, version }: ResourceType, name: string, now: number) {
+  const message = `the cluster does not know ${kind} of ${group}/${version}`;
+  return { reason: 'KindMissing', message, by: { kind, name }, stalled: true, wakeAt: now + 30_000 };
+}
+
+function behind<Spec>(scope: Scope<Spec>, { id, kind: { plan, declaration } }: PublicApi, wanted: PublicEndpoints) {
+  const name = childName(scope, id);
+  const workload = plan.scales ?? '';
+  return {
+    name,
+    hosts: hostsOf(id, wanted),
+    service: childName({ name }, workload),
+    port: plan.api?.port ?? 0,
+    transfers: plan.api?.transfers === true,
+    selector: selectorFor({ kind: declaration.kind, name }, workload),
+  };
+}
+
+/** The first is told to users. */
+function hostsOf(id: string, { hosts: named, domains = [] }: PublicEndpoints = {}): readonly string[] {
+  return [...new Set([...(named?.[id] ?? []), ...domains.map((domain) => `${id}.${domain}`)])];
+}
+
+/**
+ * `https://glance.cloud.example.org`: where users reach this API. While the way there is closed it is what it was before:
+ * nobody is sent where no one answers.
+ */
+export function publicEndpointOf<Spec extends Published>(
+  scope: Scope<Spec>,
+  { id, kind }: PublicApi,
+): string | undefined {
+  const wanted = scope.cr.spec.endpoints?.public;
+  const way = ways.find(({ field }) => wanted?.[field] !== undefined);
+  if (wanted === undefined || way === undefined) return undefined;
+  const { namespace } = scope;
+  const name = childName(scope, id);
+  const entry = way.suffix === undefined ? name : `${name}-${way.suffix}`;
+  const live = scope.lookup.get(way.type, { namespace, name: entry });
+  if (live !== undefined && way.closed(live, hostsOf(id, wanted)[0]) === undefined) return urlOf(id, wanted, live);
+  const before = scope.lookup.get(kind.type, { namespace, name })?.['spec'] as { publicEndpoint?: string } | undefined;
+  return before?.publicEndpoint;
+}
+
+function urlOf(id: string, wanted: PublicEndpoints, live: KubeObject): string {
+  const outside = wanted.service === undefined ? {} : outsideOf(live);
+  const { scheme = wanted.service === undefined ? 'https' : 'http' } = wanted;
+  const url = new URL(`${scheme}://${hostsOf(id, wanted)[0] ?? outside.address}`);
+  url.port = String(outside.port ?? wanted.port ?? '');
+  return url.origin;
+}

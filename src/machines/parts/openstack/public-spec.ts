@@ -1,0 +1,93 @@
+import { z } from 'zod';
+import { annotations, objectName, refusedUnless, text } from '../spec.ts';
+
+/** `endpoints.public`: how users reach the APIs from outside of the cluster. */
+
+const host = text(
+  190,
+  /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/,
+  'write a name of the DNS: a-z, 0-9, - and ., such as cloud.example.org',
+);
+const hosts = z.array(host).min(1).max(4);
+
+const gateway = z.strictObject({
+  name: objectName('a Gateway').describe('Its name.'),
+  namespace: objectName('a namespace').optional().describe('Its namespace. Default: that of the cloud.'),
+  sectionName: objectName('a listener', 253).optional().describe('One of its listeners. Default: all that fit.'),
+});
+
+const ingress = z.strictObject({
+  className: objectName('an IngressClass', 253).optional().describe('Its class. Default: that of the cluster.'),
+  annotations: annotations.describe('What its controller is told, such as no limit for the size of an image.'),
+  secretName: objectName('a Secret', 253)
+    .optional()
+    .describe('Secret with the certificate of all hosts. Default: one for each API, such as cloud-keystone-tls.'),
+});
+
+const service = z.strictObject({
+  type: z.enum(['LoadBalancer', 'NodePort']).describe('Type of the Services.'),
+  annotations: annotations.describe('What the one who gives addresses is told.'),
+  loadBalancerClass: objectName('a class', 253).optional().describe('Who gives addresses, where there are several.'),
+});
+
+/** Fields of which each is a way in. */
+export const wayNames = ['gateway', 'ingress', 'service'] as const;
+/** No two of them at once. */
+const pairs = wayNames
+  .flatMap((a, index) => wayNames.slice(index + 1).map((b) => `!(has(self.${a}) && has(self.${b}))`))
+  .join(' && ');
+
+/** `names`: those of the APIs, each the name of its block and of its host below a domain. */
+export function publicEndpoints(names: readonly string[]) {
+  const all = `[${names.map((name) => `'${name}'`).join(', ')}]`;
+  return z
+    .strictObject({
+      domains: hosts
+        .optional()
+        .describe(
+          'Each API is a host below it, such as keystone.cloud.example.org. The first domain is told to users; the others answer, too, until their clients have moved.',
+        ),
+      hosts: z
+        .record(z.string().max(16), hosts)
+        .optional()
+        .meta({ maxProperties: names.length })
+        .describe('Hosts of single APIs, by the name of the block, before those below domains.'),
+      scheme: z
+        .enum(['https', 'http'])
+        .optional()
+        .describe('Scheme of the URLs. Default: https; http with service, where nobody ends TLS unless you see to it.'),
+      port: z.int().min(1).max(65_535).optional().describe('Port of the URLs. Default: that of the scheme or Service.'),
+      gateway: gateway.optional().describe('By HTTPRoutes of this Gateway.'),
+      ingress: ingress.optional().describe('By an Ingress for each API.'),
+      service: service.optional().describe('By a Service for each API.'),
+    })
+    .meta(
+      refusedUnless(
+        {
+          rule: `(${wayNames.map((way) => `has(self.${way})`).join(' || ')}) && ${pairs}`,
+          message: 'one way leads in: write one of gateway, ingress and service',
+        },
+        {
+          rule: `!has(self.hosts) || self.hosts.all(name, name in ${all})`,
+          message: `hosts are those of ${names.join(', ')}: write one of these names`,
+        },
+        {
+          rule: `has(self.domains) || (has(self.service) && self.service.type == 'LoadBalancer') || (has(self.hosts) && ${all}.all(name, name in self.hosts))`,
+          message: 'the APIs need names: write domains, or hosts for each of them',
+        },
+        {
+          rule: '!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains',
+          message:
+            'clients know the present domain: write the new one before it, and take the old one out when they have moved',
+        },
+        {
+          rule: '!has(oldSelf.hosts) || !has(self.hosts) || oldSelf.hosts.all(name, !(name in self.hosts) || oldSelf.hosts[name][0] in self.hosts[name])',
+          message:
+            'clients know the present host: write the new one before it, and take the old one out when they have moved',
+        },
+      ),
+    )
+    .describe('How users reach the APIs from outside of the cluster. Default: not at all.');
+}
+
+export type PublicEndpoints = z.output<ReturnType<typeof publicEndpoints>>;

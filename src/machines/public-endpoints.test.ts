@@ -1,0 +1,160 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { conditionOf, isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { Builtin, HTTPRoute, type KubeObject, type ResourceType } from '../kube/object.ts';
+
+let cloud: TestCloud;
+const gateway = { name: 'public', namespace: 'gateways' };
+const blocks = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
+
+beforeEach(async () => {
+  cloud = await testCloud();
+  await cloud.start();
+});
+
+const write = (way?: object) =>
+  cloud.apply('OpenStackControlPlane', 'c', {
+    ovnNetwork: {},
+    ...(way === undefined ? {} : { endpoints: { public: way } }),
+  });
+const cr = () => cloud.cr('OpenStackControlPlane', 'c');
+const until = async (holds: () => boolean): Promise<void> => {
+  expect(await cloud.clock.until(holds, 1_200_000)).toBe(true);
+};
+const open = () => conditionOf(cr(), 'PublicEndpointsOpen');
+const specOf = (object: KubeObject | undefined) => (object?.['spec'] ?? {}) as Record<string, unknown>;
+/** What stands in the catalog for users, by the resources that write it there. */
+const told = () => blocks.map((name) => specOf(cloud.cr(kindOf(name), `c-${name}`))['publicEndpoint']);
+const kindOf = (name: string): string => name.charAt(0).toUpperCase() + name.slice(1);
+const names = (type: ResourceType) => cloud.world.api.store.list(type, 'default').map(({ metadata }) => metadata.name);
+
+/** As somebody installs Gateway API, or what else the sandbox lacks. */
+async function install({ group, kind, plural, version }: ResourceType): Promise<void> {
+  const anything = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+  await cloud.admin.create(Builtin.CustomResourceDefinition, {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: `${plural}.${group}`, annotations: { 'api-approved.kubernetes.io': 'unapproved, for a test' } },
+    spec: {
+      group,
+      scope: 'Namespaced',
+      names: { kind, plural, singular: kind.toLowerCase(), listKind: `${kind}List` },
+      versions: [
+        {
+          name: version,
+          served: true,
+          storage: true,
+          subresources: { status: {} },
+          schema: { openAPIV3Schema: { type: 'object', properties: { spec: anything, status: anything } } },
+        },
+      ],
+    },
+  });
+}
+
+/** As the controller of the Gateway says whether it takes the routes as they are now. */
+async function answer(status: 'True' | 'False', message = ''): Promise<void> {
+  for (const route of cloud.world.api.store.list(HTTPRoute, 'default')) {
+    const { name, generation } = route.metadata;
+    const reason = status === 'True' ? 'Accepted' : 'NotAllowedByListeners';
+    const condition = { type: 'Accepted', status, reason, message, observedGeneration: generation };
+    const parents = [{ parentRef: gateway, controllerName: 'example.org/test', conditions: [condition] }];
+    const ref = { namespace: 'default', name };
+    await cloud.admin.mergePatch(HTTPRoute, ref, { status: { parents } }, { subresource: 'status' });
+  }
+}
+
+describe('Users come in by a Gateway', () => {
+  it('as soon as Gateway API is there, while all else goes on without', async () => {
+    await write({ domains: ['one.example.org'], gateway });
+    await until(() => conditionOf(cr(), 'CoreServicesReady')?.status === 'True');
+    expect(isReady(cr())).toBe(false);
+    expect(open()).toMatchObject({
+      status: 'False',
+      reason: 'KindMissing',
+      message: 'the cluster does not know HTTPRoute of gateway.networking.k8s.io/v1',
+    });
+    expect(told()).toEqual(blocks.map(() => undefined));
+
+    await install(HTTPRoute);
+    await until(() => names(HTTPRoute).length === 5);
+    await until(() => open()?.reason === 'RouteNotAccepted');
+    expect(open()?.message).toContain('no controller has taken it for Gateway/public in gateways');
+    await answer('False', 'no listener allows this namespace');
+    await until(() => open()?.message.includes('no listener allows this namespace') === true);
+    expect(told()).toEqual(blocks.map(() => undefined));
+
+    await answer('True');
+    await until(() => isReady(cr()));
+    expect(told()).toEqual(blocks.map((name) => `https://${name}.one.example.org`));
+    expect(specOf(cloud.get(HTTPRoute, 'c-glance'))).toEqual({
+      parentRefs: [{ group: 'gateway.networking.k8s.io', kind: 'Gateway', ...gateway }],
+      hostnames: ['glance.one.example.org'],
+      rules: [
+        {
+          matches: [{ path: { type: 'PathPrefix', value: '/' } }],
+          backendRefs: [{ group: '', kind: 'Service', name: 'c-glance-api', port: 9292, weight: 1 }],
+          timeouts: { request: '0s' },
+        },
+      ],
+    });
+    const { publicEndpoint } = (cr()?.['status'] ?? {}) as { publicEndpoint?: string };
+    expect(publicEndpoint).toBe('https://keystone.one.example.org/v3');
+
+    // A new domain is told to nobody before it leads in, and the old one leads in until it is taken out.
+    const domains = ['two.example.org', 'one.example.org'];
+    await expect(write({ domains: ['two.example.org'], gateway })).rejects.toThrow(/clients know the present domain/);
+    await write({ domains, gateway });
+    await until(() => open()?.message.includes('it is being changed') === true);
+    await cloud.clock.advance(60_000);
+    expect(told()).toEqual(blocks.map((name) => `https://${name}.one.example.org`));
+    expect(specOf(cloud.get(HTTPRoute, 'c-nova'))['hostnames']).toEqual(domains.map((each) => `nova.${each}`));
+    await answer('True');
+    await until(() => isReady(cr()) && told()[0] === 'https://keystone.two.example.org');
+    expect(told()).toEqual(blocks.map((name) => `https://${name}.two.example.org`));
+
+    await write();
+    await until(() => isReady(cr()) && names(HTTPRoute).length === 0);
+    expect(told()).toEqual(blocks.map(() => undefined));
+  });
+});
+
+describe('Users come in without a Gateway', () => {
+  it('by an Ingress for each API, which has what its controller is told', async () => {
+    const annotations = { 'nginx.ingress.kubernetes.io/proxy-body-size': '0' };
+    const hosts = { keystone: ['id.example.org'] };
+    await write({ domains: ['example.org'], hosts, port: 8443, ingress: { className: 'nginx', annotations } });
+    await until(() => isReady(cr()));
+    expect(told().slice(0, 2)).toEqual(['https://id.example.org:8443', 'https://glance.example.org:8443']);
+    const keystone = cloud.get(Builtin.Ingress, 'c-keystone');
+    expect(keystone?.metadata.annotations).toMatchObject(annotations);
+    expect(specOf(keystone)).toMatchObject({
+      ingressClassName: 'nginx',
+      tls: [{ hosts: ['id.example.org', 'keystone.example.org'], secretName: 'c-keystone-tls' }],
+      rules: [{ host: 'id.example.org' }, { host: 'keystone.example.org' }],
+    });
+  });
+
+  it('by a port of every node for each API', async () => {
+    await write({ domains: ['example.org'], service: { type: 'NodePort' } });
+    await until(() => isReady(cr()));
+    const { ports } = specOf(cloud.get(Builtin.Service, 'c-nova-public')) as { ports: { nodePort: number }[] };
+    expect(told().at(-1)).toBe(`http://nova.example.org:${ports[0]?.nodePort}`);
+  });
+
+  it('by the address that somebody gives each API, once he has', async () => {
+    await write({ service: { type: 'LoadBalancer', annotations: { 'example.org/pool': 'public' } } });
+    await until(() => open()?.reason === 'AddressPending');
+    expect(open()?.message).toMatch(/^Service\/c-\w+-public: nobody has given it an address yet$/);
+    expect(told()).toEqual(blocks.map(() => undefined));
+    for (const [index, name] of blocks.entries()) {
+      const status = { loadBalancer: { ingress: [{ ip: `192.0.2.${index}` }] } };
+      const ref = { namespace: 'default', name: `c-${name}-public` };
+      await cloud.admin.mergePatch(Builtin.Service, ref, { status }, { subresource: 'status' });
+    }
+    await until(() => isReady(cr()));
+    expect(told().slice(0, 2)).toEqual(['http://192.0.2.0:5000', 'http://192.0.2.1:9292']);
+    expect(cloud.get(Builtin.Service, 'c-nova-public')?.metadata.annotations).toMatchObject({
+      'example.org/pool': 'public',
+    });
+  });
+});

@@ -1,0 +1,150 @@
+import { mergePatch } from '../../../src/sandbox/json.ts';
+import { at, choice, count, type Field, type Mistake, text, unknownIn, wrong, type WrongChange } from './field.ts';
+
+/** `endpoints.public` of a cloud. */
+
+const domain = 'cloud.example.org';
+const gateway = { name: 'public', namespace: 'gateways', sectionName: 'web' };
+const byGateway = { domains: [domain], gateway };
+const byIngress = { domains: [domain], ingress: {} };
+const byService = { domains: [domain], service: { type: 'NodePort' } };
+
+const given = (wanted: unknown): object => ({ endpoints: { public: wanted } });
+const place = (path: string): string => `endpoints.public.${path}`;
+
+/** One value within a way in that is good otherwise. */
+const within = (path: string, base: object = byGateway) => ({
+  path: place(path),
+  give: (value: unknown) => given(mergePatch(base, at(path, value))),
+});
+
+const inList = (path: string, list = path.replace('[0]', '')) => ({
+  path: place(path),
+  give: (value: unknown) => given(mergePatch(byGateway, at(list, [value]))),
+});
+
+const host = 'write a name of the DNS: a-z, 0-9, - and ., such as cloud.example.org';
+const notHosts = ['', 'Cloud.example.org', 'https://cloud.example.org', '*.example.org', 'cloud.example.org.'];
+const hosts = (of: number): readonly string[] => Array.from({ length: of }, (_, i) => `${i}.example.org`);
+const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
+
+/** The name of an object. */
+const named = (path: string, what: string, most: number, base?: object): readonly Mistake[] =>
+  text(within(path, base), most, `write the name of ${what}: a-z, 0-9, - and .`, ['', 'Mine', 'a/b'], {}).mistakes;
+
+const annotations = (path: string, base: object): readonly Mistake[] => [
+  wrong(within(path, base), { 'a b': 'x' }, 'write the key of a label, such as disk or example.com/disk'),
+  wrong(within(path, base), { ['a'.repeat(64)]: 'x' }, 'write the key of a label'),
+  wrong(
+    within(path, base),
+    Object.fromEntries(Array.from({ length: 33 }, (_, i) => [`a${i}`, 'x'])),
+    'at most 32 items',
+  ),
+  wrong(within(path, base), [], 'must be of type object: "array"'),
+  wrong(within(`${path}.size`, base), 'x'.repeat(1025), 'may not be more than 1024'),
+  wrong(within(`${path}.size`, base), 0, 'must be of type string: "integer"'),
+];
+
+const oneWay = 'one way leads in: write one of gateway, ingress and service';
+const names = 'the APIs need names: write domains, or hosts for each of them';
+const known = 'write the new one before it, and take the old one out when they have moved';
+
+const change = (what: string, was: object, is: object, says: string): WrongChange => ({
+  what,
+  spec: given({ ...byGateway, ...was }),
+  patch: given(is),
+  field: 'spec.endpoints.public',
+  says,
+});
+
+export const endpoints: Field = {
+  mistakes: [
+    unknownIn('endpoints'),
+    wrong('endpoints', [], 'must be of type object: "array"'),
+    unknownIn({ path: 'endpoints.public', give: (value) => given({ ...byGateway, ...(value as object) }) }),
+    wrong('endpoints.public', [], 'must be of type object: "array"'),
+    ...[{ domains: [domain] }, { ...byGateway, ingress: {} }, { ...byIngress, ...byService }].map((wanted) =>
+      wrong('endpoints.public', wanted, oneWay),
+    ),
+    ...[{ gateway }, { service: { type: 'NodePort' } }, { gateway, hosts: { keystone: [domain] } }].map((wanted) =>
+      wrong('endpoints.public', wanted, names),
+    ),
+    wrong('endpoints.public', { ...byGateway, hosts: { horizon: [domain] } }, 'hosts are those of keystone, glance'),
+    ...text(inList('domains[0]'), 190, host, notHosts, {}).mistakes,
+    wrong(within('domains'), hosts(5), 'at most 4 items'),
+    wrong(within('domains'), [], 'should have at least 1 items'),
+    wrong(within('domains'), domain, 'must be of type array: "string"'),
+    ...text(inList('hosts.nova[0]'), 190, host, [], {}).mistakes,
+    ...notHosts.map((name) => wrong(inList('hosts.nova[0]'), name, host, { field: `spec.${place('hosts[nova][0]')}` })),
+    wrong(within('hosts.nova'), hosts(5), 'at most 4 items'),
+    wrong(within('hosts.nova'), domain, 'must be of type array: "string"'),
+    wrong(within('hosts'), [], 'must be of type object: "array"'),
+    wrong(
+      within('hosts'),
+      Object.fromEntries(hosts(6).map((name, i) => [`api${i}`, [name]])),
+      `at most ${apis.length} items`,
+    ),
+    ...choice(within('scheme'), ['https', 'http']).mistakes,
+    ...count(within('port'), 65_535, 1).mistakes,
+
+    unknownIn({ path: place('gateway'), give: (value) => given(mergePatch(byGateway, { gateway: value })) }),
+    wrong(within('gateway'), [], 'must be of type object: "array"'),
+    wrong(within('gateway.name'), null, 'Required value'),
+    ...named('gateway.name', 'a Gateway', 63),
+    ...named('gateway.namespace', 'a namespace', 63),
+    ...named('gateway.sectionName', 'a listener', 253),
+
+    unknownIn({ path: place('ingress'), give: (value) => given(mergePatch(byIngress, { ingress: value })) }),
+    wrong(within('ingress', byIngress), [], 'must be of type object: "array"'),
+    ...named('ingress.className', 'an IngressClass', 253, byIngress),
+    ...named('ingress.secretName', 'a Secret', 253, byIngress),
+    ...annotations('ingress.annotations', byIngress),
+
+    unknownIn({ path: place('service'), give: (value) => given(mergePatch(byService, { service: value })) }),
+    wrong(within('service', byService), [], 'must be of type object: "array"'),
+    wrong(within('service.type', byService), null, 'Required value'),
+    ...choice(within('service.type', byService), ['LoadBalancer', 'NodePort']).mistakes,
+    ...named('service.loadBalancerClass', 'a class', 253, byService),
+    ...annotations('service.annotations', byService),
+  ],
+  changes: [
+    change('another domain', {}, { domains: ['other.example.org'] }, `clients know the present domain: ${known}`),
+    change(
+      'another host of an API',
+      { hosts: { nova: ['nova.example.org'] } },
+      { hosts: { nova: ['compute.example.org'] } },
+      `clients know the present host: ${known}`,
+    ),
+  ],
+  full: { public: { ...byGateway, hosts: { nova: ['compute.example.org'] }, scheme: 'http', port: 8080 } },
+  edge: {
+    public: {
+      hosts: Object.fromEntries(apis.map((name) => [name, hosts(4)])),
+      port: 65_535,
+      service: {
+        type: 'LoadBalancer',
+        annotations: { 'example.com/address': '10.0.0.1' },
+        loadBalancerClass: 'example.com-metal',
+      },
+    },
+  },
+  takes: [
+    {
+      what: 'an Ingress',
+      spec: given({
+        domains: [domain],
+        ingress: { className: 'traefik', secretName: 'my-certificate', annotations: { 'example.com/size': '0' } },
+      }),
+    },
+    { what: 'a LoadBalancer without any name', spec: given({ service: { type: 'LoadBalancer' } }) },
+    { what: 'nobody let in', spec: { endpoints: {} } },
+  ],
+  grows: [
+    {
+      what: 'a new domain before the present one',
+      spec: given(byGateway),
+      patch: given({ domains: ['new.example.org', domain] }),
+    },
+    { what: 'no way in any more', spec: given(byGateway), patch: { endpoints: {} } },
+  ],
+};

@@ -1,0 +1,111 @@
+import { execFileSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import { expect } from 'vitest';
+import { installOperator, makeNamespace } from '../node/cloud.ts';
+import { kubectl } from '../node/kubectl.ts';
+import { kept, makeImage, readyAgain, sql, standing } from '../node/life.ts';
+import { answering, outages, replies, startRequests, type Asked, type Outage } from '../node/requests.ts';
+import { applyControlPlane, cloud, name } from '../node/whole-cloud.ts';
+
+/**
+ * A highly available cloud on three real nodes, each as a machine of its own. Who asks it is on a fourth, with the API
+ * server, which stays.
+ */
+
+export const nodes = [2, 3, 4];
+/** They have one Pod, which is away until it is back. */
+export const single: readonly Asked[] = ['glance', 'image bytes'];
+/** A server that is being made where something of Nova dies waits for an answer that never comes, and another one is made. */
+const lostCall = 90;
+export const rows: string[] = [];
+
+export async function bringUp(): Promise<void> {
+  join(...nodes);
+  await kubectl(['cordon', 'node1']);
+  await installOperator();
+  await makeNamespace(cloud);
+  const start = Date.now();
+  await applyControlPlane({ availability: 'HA', ovnNetwork: {}, nova: { virtType: 'fake' } });
+  tell(`all is Ready ${seconds(start, await readyAgain(600))} s after it was applied`);
+  await makeImage();
+  await startRequests(cloud, `${name}-keystone`, { nodeName: 'node1', writes: true, patience: 10 });
+}
+
+/** Starts nodes that are off; with `--off` first: their power fails. */
+export function join(...args: readonly (string | number)[]): void {
+  execFileSync('bash', ['cluster/node-join.sh', ...args.map(String)], { stdio: 'inherit' });
+}
+
+export interface Loss {
+  readonly what: string;
+  readonly begin: () => unknown;
+  /** How long it lasts, and what ends it. */
+  readonly seconds?: number;
+  readonly end?: () => unknown;
+}
+
+/**
+ * One after the other, each when all is Ready again. Nobody may be silent for longer than `bound` seconds at a time; no Job
+ * runs anew, and each member has the same rows as before. Resolves to whose requests failed.
+ */
+export async function lose(bound: number, losses: readonly Loss[]): Promise<readonly Asked[]> {
+  const before = await standing();
+  const times: { what: string; start: number; ready: number }[] = [];
+  for (const { what, begin, seconds: long = 0, end } of losses) {
+    const start = Date.now();
+    await begin();
+    await pause(Math.max(0, start + long * 1000 - Date.now()));
+    await end?.();
+    const ready = await readyAgain(600);
+    times.push({ what, start, ready });
+    console.log(`  ${what}: Ready again after ${seconds(start, ready)} s`);
+  }
+  const [first] = times;
+  await answering(cloud, times.at(-1)?.ready ?? 0, 60);
+  const said = await replies(cloud, first?.start ?? 0);
+  const lasting: string[] = [];
+  const failing = new Set<Asked>();
+  for (const [index, { what, start, ready }] of times.entries()) {
+    const found = outages(said, start, times[index + 1]?.start);
+    for (const [service, { longest }] of found) {
+      failing.add(service);
+      const most = service === 'server' ? Math.max(bound, lostCall) : bound;
+      if (longest > most * 1000 && !single.includes(service)) lasting.push(`${what}: ${service}`);
+    }
+    tell(`${what}: Ready again after ${seconds(start, ready)} s; ${inWords(found) || 'no request failed'}`);
+  }
+  expect(lasting).toEqual([]);
+  expect((await standing()).jobs).toEqual(before.jobs);
+  for (const member of [0, 1, 2]) expect(await sql(kept, member), `member ${member}`).toBe(before.data);
+  return [...failing];
+}
+
+/** By SIGKILL, whichever node it is on: all of them are on this machine. */
+export function endProcesses(container: string): void {
+  for (const pid of readdirSync('/proc').filter((entry) => /^\d+$/.test(entry))) {
+    try {
+      if (readFileSync(`/proc/${pid}/cgroup`, 'utf8').includes(container)) process.kill(Number(pid), 'SIGKILL');
+    } catch (error) {
+      if (!['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    }
+  }
+}
+
+function inWords(found: ReadonlyMap<Asked, Outage>): string {
+  return [...found]
+    .map(([service, { longest, failed, errors }]) => {
+      const long = Number.isFinite(longest) ? `${(longest / 1000).toFixed(0)} s` : 'for good';
+      return `${service} ${long} (${failed}: ${errors.join(', ')})`;
+    })
+    .join(', ');
+}
+
+export function tell(row: string): void {
+  rows.push(row);
+  console.log(row);
+}
+
+export function seconds(from: number, to: number): string {
+  return ((to - from) / 1000).toFixed(0);
+}
