@@ -62,9 +62,12 @@ describe('a newcomer types the lines of the page', () => {
     expect(left.toSorted()).toEqual(
       [
         `Namespace ${namespace}`,
-        ...[...madeByKubernetes, 'PersistentVolumeClaim data-mariadb-0', 'Secret mariadb-root-password'].map(
-          (each) => `${each} in ${namespace}`,
-        ),
+        ...[
+          ...madeByKubernetes,
+          'PersistentVolumeClaim data-mariadb-0',
+          'Secret mariadb-root-password',
+          'Secret mariadb-tls',
+        ].map((each) => `${each} in ${namespace}`),
         `Namespace ${operatorNamespace}`,
         ...[...madeByKubernetes, 'Lease openstack-operator', 'Secret openstack-operator-digest-key'].map(
           (each) => `${each} in ${operatorNamespace}`,
