@@ -67,7 +67,7 @@ async function inTheWay(entry: Entry, cli: Cli, client: KubeClient): Promise<Kub
 }
 
 function typesOf({ kinds }: Cli): readonly ResourceType[] {
-  return [...childTypes, ...kinds.map(({ type }) => type)];
+  return kinds.flatMap((kind) => [kind, ...kind.children]).map(({ type }) => type);
 }
 
 async function read(
