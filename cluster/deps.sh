@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# deps.sh [cluster|node|images|browser|python|values|release]...  - installs the Debian packages that are missing for these parts (default: cluster).
+# deps.sh [cluster|node|images|browser|python|values|release|capture]...  - installs the Debian packages that are missing for these parts (default: cluster).
 . "$(dirname "$0")/env.sh"
 
 packages() {
@@ -8,6 +8,7 @@ packages() {
     cluster) echo openssl curl jq util-linux iproute2 ca-certificates;;
     node) echo openssl curl jq iproute2 runc containerd containernetworking-plugins iptables conntrack;;
     images) echo mmdebstrap debian-archive-keyring gcc libc6-dev python3 jq util-linux;;
+    capture) echo tcpdump;;
     go) echo golang-go;;
     release) echo skopeo jq;;
     python) echo python3-venv util-linux;;

@@ -38,6 +38,12 @@ cluster_dir() {
   echo "$clusters/$1"
 }
 
+# module_dir TOOL MODULE: where the files of a Go module lie that this tool of go/ is built of.
+module_dir() (
+  for go in "$oso_home"/go-*/bin; do [ ! -d "$go" ] || PATH=$go:$PATH; done
+  cd "$here/go/$1" && go mod download -json "$2" | jq -r .Dir
+)
+
 # A pid file holds "pid start-time": a number that the kernel has given to another process since is not ours.
 started_at() { awk '{sub(/^.*\) /, ""); print $20}' "/proc/$1/stat" 2>/dev/null; }
 alive() { # pid-file

@@ -8,8 +8,7 @@ alive "$dir/run/kubelet.pid" || die "there is no node: node-start.sh"
 export KUBECONFIG=$dir/kubeconfigs/admin.kubeconfig
 {
   traefik=$("$here/tool.sh" traefik)
-  for go in "$oso_home"/go-*/bin; do [ ! -d "$go" ] || PATH=$go:$PATH; done
-  definitions=$(cd "$here/go/traefik" && go list -m -f '{{.Dir}}' sigs.k8s.io/gateway-api)/config/crd/standard
+  definitions=$(module_dir traefik sigs.k8s.io/gateway-api)/config/crd/standard
   kubectl apply --server-side -f "$definitions"
 
   outside=oso-outside; address=10.90.0.1

@@ -11,9 +11,9 @@ if [ "$mode" != --leftovers ]; then "$here/node-join.sh" --off {2..9}; fi
 ip link delete "$lan" 2>/dev/null || true
 ip netns delete oso-outside 2>/dev/null || true   # of gateway.sh
 rm -rf /etc/netns/oso-outside
-end 15 gateway policies kubelet kube-proxy coredns
+end 15 cert-manager gateway policies kubelet kube-proxy coredns
 # What policies.sh has shut stays shut for the addresses of Pods, which others have next.
-if iptables -S FORWARD | grep -q KUBE-ROUTER; then
+if iptables -S FORWARD 2>/dev/null | grep -q KUBE-ROUTER; then
   iptables-save -t filter | grep -vE 'KUBE-(ROUTER|POD-FW|NWPLCY)-' | iptables-restore -T filter
   for set in $(ipset list -n | grep -E '^(inet6:)?KUBE-(SRC|DST)-'); do ipset destroy "$set"; done
 fi

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tool.sh helm|registry|kube-score|kstatus|traefik|kube-router  - builds the program from its pinned module in go/, and prints where it is.
+# tool.sh helm|registry|kube-score|kstatus|traefik|kube-router|cert-manager  - builds the program from its pinned module in go/, and prints where it is.
 . "$(dirname "$0")/env.sh"
 name=${1:?which one?}
 module=$here/go/$name
