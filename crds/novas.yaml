@@ -225,14 +225,60 @@ spec:
                 tls:
                   description: "TLS of the API. Default: none."
                   type: object
+                  x-kubernetes-validations:
+                    - rule: has(self.issuerRef) || has(self.caSecretName)
+                      message: "somebody has to sign its certificate: write issuerRef or caSecretName"
                   properties:
+                    issuerRef:
+                      description: An issuer of cert-manager, which signs and renews the certificates.
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: "write the name of an issuer: a-z, 0-9, - and ., such as my-own"
+                          description: Its name.
+                        kind:
+                          default: Issuer
+                          description: Its kind.
+                          type: string
+                          maxLength: 63
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Z][A-Za-z0-9]*$')
+                              message: write a kind, such as Issuer or ClusterIssuer
+                        group:
+                          default: cert-manager.io
+                          description: The group of that kind.
+                          type: string
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: "write the name of an API group: a-z, 0-9, - and ., such as my-own"
+                      required:
+                        - name
                     caSecretName:
+                      description: "A Secret with an authority that signs the certificates (`tls.crt`, `tls.key`). With issuerRef: with the authority of an issuer that does not tell it (`ca.crt`)."
                       type: string
                       maxLength: 63
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a Secret in this namespace: a-z, 0-9, - and ., such as my-own"
-                      description: "A Secret with an authority, as cert-manager makes it (`tls.crt`, `tls.key`): it signs the certificate of the API."
+                    caBundle:
+                      description: "Authorities that it trusts, as all do who call it. A new certificate by any other waits. Default: it trusts who has signed its own, and takes any."
+                      type: string
+                      maxLength: 32768
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
+                          message: write certificates in PEM, each with the end of its last line, and no key
+                    nextCABundle:
+                      description: Authorities that it trusts besides, while others may not yet.
+                      type: string
+                      maxLength: 32768
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
+                          message: write certificates in PEM, each with the end of its last line, and no key
                     mode:
                       default: Required
                       description: "Optional: the API answers with TLS and without, and others call it without. Preferred: they call it with TLS. Required: it answers to nothing else."
@@ -241,8 +287,6 @@ spec:
                         - Optional
                         - Preferred
                         - Required
-                  required:
-                    - caSecretName
                 networkPolicy:
                   description: "Lets nobody into the Pods who has no business there; {} is enough. Default: anybody of the cluster."
                   type: object
@@ -579,6 +623,24 @@ spec:
                   description: URL of the API for users outside of the cluster.
                   type: string
                   maxLength: 300
+                certificate:
+                  description: The certificate of the API.
+                  type: object
+                  properties:
+                    authority:
+                      type: string
+                      maxLength: 16384
+                      description: Whom its clients have to trust, in PEM.
+                    nextAuthority:
+                      description: Who signs it once that is in tls.caBundle, in PEM.
+                      type: string
+                      maxLength: 16384
+                    notAfter:
+                      description: When it ends, or an authority above it.
+                      type: string
+                      maxLength: 20
+                  required:
+                    - authority
                 cellUUID:
                   description: Identity of the cell in Nova’s own database.
                   type: string

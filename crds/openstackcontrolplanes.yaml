@@ -196,6 +196,9 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: "write the name of a listener: a-z, 0-9, - and ., such as my-own"
+                            backendTLS:
+                              description: "With tls.enabled: false for one that knows no BackendTLSPolicy. Default: true."
+                              type: boolean
                           required:
                             - name
                         ingress:
@@ -256,7 +259,7 @@ spec:
                           required:
                             - type
                 tls:
-                  description: TLS of the APIs. It may be asked for, and left out again, while the cloud runs.
+                  description: TLS of the APIs, by an authority that is made for this cloud unless another is named. All of it may be changed while the cloud runs.
                   default: {}
                   type: object
                   properties:
@@ -264,20 +267,42 @@ spec:
                       default: false
                       description: Whether the APIs speak TLS.
                       type: boolean
+                    issuerRef:
+                      description: An issuer of cert-manager, which signs and renews the certificates.
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: "write the name of an issuer: a-z, 0-9, - and ., such as my-own"
+                          description: Its name.
+                        kind:
+                          default: Issuer
+                          description: Its kind.
+                          type: string
+                          maxLength: 63
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Z][A-Za-z0-9]*$')
+                              message: write a kind, such as Issuer or ClusterIssuer
+                        group:
+                          default: cert-manager.io
+                          description: The group of that kind.
+                          type: string
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: "write the name of an API group: a-z, 0-9, - and ., such as my-own"
+                      required:
+                        - name
                     caSecretName:
-                      description: "A Secret of yours with the authority that signs their certificates (`tls.crt`, `tls.key`). Default: one is made for this cloud."
+                      description: "A Secret with an authority that signs the certificates (`tls.crt`, `tls.key`). With issuerRef: with the authority of an issuer that does not tell it (`ca.crt`)."
                       type: string
                       maxLength: 63
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a Secret in this namespace: a-z, 0-9, - and ., such as my-own"
-                    issuerRef:
-                      description: Who signs. Not in this version.
-                      type: string
-                      maxLength: 63
-                      x-kubernetes-validations:
-                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                          message: "write the name of a cert-manager issuer: a-z, 0-9, - and ., such as my-own"
                 networkPolicy:
                   description: "Lets nobody into the Pods of a service who has no business there. Default: anybody of the cluster."
                   type: object
@@ -2124,8 +2149,6 @@ spec:
                   message: "storageBackend ceph and lvm are not done in this version: leave it out, or write pvc"
                 - rule: self.networkBackend == 'ovn'
                   message: "networkBackend ovs is not done in this version: leave it out, or write ovn"
-                - rule: "!has(self.tls.issuerRef)"
-                  message: "tls.issuerRef is not done in this version: leave it out, or write caSecretName, the Secret of an authority"
                 - rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'"
                   message: 'what runs on nodes is let in by their addresses: write networkPolicy.nodeCIDRs, such as ["10.0.0.0/24"]'
                 - rule: self.networkBackend != 'ovn' || has(self.ovnNetwork) || has(self.neutron.ovnRef)

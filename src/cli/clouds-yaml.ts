@@ -4,7 +4,6 @@ import { isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject, type ObjectRef } from '../kube/object.ts';
 import { plain } from '../kube/plain.ts';
 import { storedStatus } from '../machines/engine/status/stored.ts';
-import { apiCertificateOf } from '../machines/parts/data/encryption.ts';
 import { adminPasswordIn } from '../machines/parts/openstack/identity.ts';
 import type { Secured } from '../machines/parts/spec.ts';
 import { sentenceOf } from '../web/instances.ts';
@@ -60,7 +59,7 @@ export async function cloudsYaml({ isInternal, ...asked }: CloudsYaml): Promise<
   if (isOwn)
     cli.complain(
       plain(
-        `whom it trusts: kubectl get -n ${namespace} secret/${apiCertificateOf({ name })} -o jsonpath='{.data.ca\\.crt}' | base64 -d >${cloud}.crt\n`,
+        `whom it trusts: kubectl get -n ${namespace} keystone/${name} -o jsonpath='{.status.certificate.authority}' >${cloud}.crt\n`,
       ),
     );
   if (publicUrl === undefined)

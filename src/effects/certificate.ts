@@ -1,9 +1,24 @@
-import { createHash, createPrivateKey, createPublicKey, sign, X509Certificate } from 'node:crypto';
+import {
+  createECDH,
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  sign,
+  X509Certificate,
+  type KeyObject,
+} from 'node:crypto';
 import { TerminalError } from '../kube/errors.ts';
 import type { Random } from '../kube/ports.ts';
 
-/** An Ed25519 private key in PEM (RFC 8410). */
-export function signingKey(random: Random): string {
+/** A private key in PEM (PKCS #8): Ed25519 (RFC 8410) unless another curve is named. */
+export function signingKey(random: Random, curve?: 'P-256'): string {
+  if (curve !== undefined) {
+    const [pair, secret] = [createECDH('prime256v1'), Buffer.from(random.bytes(32))];
+    pair.setPrivateKey(secret);
+    const [x, y] = [1, 33].map((at) => pair.getPublicKey().toString('base64url', at, at + 32)) as [string, string];
+    const key = { kty: 'EC', crv: curve, d: secret.toString('base64url'), x, y };
+    return createPrivateKey({ key, format: 'jwk' }).export({ type: 'pkcs8', format: 'pem' }).toString();
+  }
   const beginning = Buffer.from('302e020100300506032b657004220420', 'hex');
   return pem('PRIVATE KEY', Buffer.concat([beginning, random.bytes(32)]));
 }
@@ -16,7 +31,7 @@ export interface Authority {
 
 /**
  * A certificate in PEM for this key, which has no end (RFC 5280, 4.1.2.5): that of an authority, or of all its members.
- * One key is behind both, so programs that share it know each other by it, whatever they are called. `key` is an Ed25519
+ * One key is behind both, so programs that share it know each other by it, whatever they are called. `key` is a
  * private key in PEM; `names` are those of the DNS by which a client may ask for it. With `by` another authority has signed
  * it. Throws TerminalError where that one cannot sign.
  */
@@ -27,9 +42,10 @@ export function certificateFor(
   names: readonly string[] = [],
   by?: Authority,
 ): string {
-  const owner = createPublicKey(createPrivateKey(key)).export({ type: 'spki', format: 'der' });
+  const own = createPrivateKey(key);
+  const owner = createPublicKey(own).export({ type: 'spki', format: 'der' });
   const id = createHash('sha256').update(owner).digest().subarray(0, 20);
-  const signer = by === undefined ? { name: called('authority'), id, algorithm: ed25519, key } : signerOf(by);
+  const signer = by === undefined ? { name: called('authority'), id, algorithm: algorithmOf(own), key } : signerOf(by);
   const serial = Buffer.from(random.bytes(16));
   // Positive, and as long as it is.
   serial[0] = (serial[0]! & 0x3f) | 0x40;
@@ -61,17 +77,21 @@ export function certificateFor(
 /** What of an authority stands in the certificates that it signs. */
 function signerOf({ certificate, key }: Authority) {
   const [owner, secret] = [new X509Certificate(certificate), createPrivateKey(key)];
-  const algorithm = algorithms[secret.asymmetricKeyType ?? ''];
+  const algorithm = algorithmOf(secret);
   if (!owner.ca) throw new TerminalError('its certificate is not that of an authority (CA:TRUE)');
   if (!owner.checkPrivateKey(secret)) throw new TerminalError('its key is not that of its certificate');
-  if (algorithm === undefined)
-    throw new TerminalError(`its key is of type ${secret.asymmetricKeyType}: make one of RSA`);
   const [content = Buffer.of()] = inside(owner.raw);
   // Version, number, algorithm, issuer, and times are before it.
   const name = inside(content)[5] ?? Buffer.of();
   const at = owner.raw.indexOf(oid('551d0e'));
   const [, found] = at < 0 ? [] : inside(sequence(owner.raw.subarray(at, at + 64)));
   return { name, id: found === undefined ? undefined : inside(found)[0]?.subarray(2), algorithm, key: secret };
+}
+
+function algorithmOf({ asymmetricKeyType: type }: KeyObject): Buffer {
+  const algorithm = algorithms[type ?? ''];
+  if (algorithm === undefined) throw new TerminalError(`its key is of type ${type}: make one of RSA`);
+  return algorithm;
 }
 
 /** A name with nothing but this in it. */

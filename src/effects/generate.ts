@@ -1,4 +1,4 @@
-import { isApiError } from '../kube/errors.ts';
+import { ApiError, isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import type { Due, Generators } from '../machines/engine/child.ts';
 import { fresh, othersFor, type Others } from './material.ts';
@@ -28,12 +28,13 @@ export async function othersOf(
   namespace = '',
   { client, signal }: Pick<Hands, 'client' | 'signal'>,
 ): Promise<Others> {
-  const read = othersFor(keys).map(async (name) => {
-    const { data = {} } = await client.get<KubeObject & { data?: Record<string, string> }>(
+  const read = othersFor(keys).map(async ({ name, resourceVersion }) => {
+    const { metadata, data = {} } = await client.get<KubeObject & { data?: Record<string, string> }>(
       Builtin.Secret,
       { namespace, name },
       { signal },
     );
+    if (metadata.resourceVersion !== resourceVersion) throw new ApiError('Conflict', `Secret/${name} has changed`);
     return [name, data] as const;
   });
   return Object.fromEntries(await Promise.all(read));

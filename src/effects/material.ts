@@ -1,5 +1,5 @@
 import type { Random } from '../kube/ports.ts';
-import type { Generator, Generators } from '../machines/engine/child.ts';
+import type { Generator, Generators, Source } from '../machines/engine/child.ts';
 import { certificateFor, signingKey } from './certificate.ts';
 
 const fernetBytes = 32;
@@ -9,12 +9,12 @@ const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789
 /** Other Secrets that something is made by: name → `data`. */
 export type Others = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
-/** Their names. */
-export function othersFor(keys: Generators): readonly string[] {
-  const names = Object.values(keys).map((generator) =>
+/** Which they are. */
+export function othersFor(keys: Generators): readonly Source[] {
+  const sources = Object.values(keys).map((generator) =>
     generator.make === 'copy' ? generator.of : generator.make === 'certificate' ? generator.by : undefined,
   );
-  return [...new Set(names)].filter((name) => name !== undefined);
+  return [...new Set(sources)].filter((source) => source !== undefined);
 }
 
 /** Fresh values for every key, base64 as a Secret's `data` has them. */
@@ -69,12 +69,14 @@ function one(
     case 'key':
       return key(generator.bytes, random);
     case 'signing key':
-      return signingKey(random);
+      return signingKey(random, generator.curve);
+    case 'text':
+      return generator.text;
     case 'copy':
-      return textOf(others[generator.of]?.[generator.key]);
+      return textOf(others[generator.of.name]?.[generator.key]);
     case 'certificate': {
       const { of, as, names, by } = generator;
-      const signer = by === undefined ? undefined : (others[by] ?? {});
+      const signer = by === undefined ? undefined : (others[by.name] ?? {});
       const authority = signer && { certificate: textOf(signer['tls.crt']), key: textOf(signer['tls.key']) };
       return certificateFor(textOf(made[of]), as, random, names, authority);
     }

@@ -114,3 +114,15 @@ export const HTTPRoute: ResourceType = {
   ...builtin('gateway.networking.k8s.io', 'v1', 'HTTPRoute', 'httproutes'),
   isOptional: true,
 };
+
+/** Since Gateway API 1.4. */
+export const BackendTLSPolicy: ResourceType = {
+  ...builtin('gateway.networking.k8s.io', 'v1', 'BackendTLSPolicy', 'backendtlspolicies'),
+  isOptional: true,
+};
+
+/** Of cert-manager. */
+export const Certificate: ResourceType = {
+  ...builtin('cert-manager.io', 'v1', 'Certificate', 'certificates'),
+  isOptional: true,
+};

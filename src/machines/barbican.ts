@@ -5,9 +5,9 @@ import { childName, type Scope } from './engine/scope.ts';
 import { acceptedData, databaseFiles, databaseMade, databaseOf } from './parts/data/database.ts';
 import { databaseSecrets, generated } from './parts/data/secret.ts';
 import { configFiles } from './parts/data/config.ts';
-import { apiColumn, apiStatus, endpointsOf, publicUrl, serviceUrl, wsgiApi } from './parts/openstack/api.ts';
+import { apiColumn, apiStatus, apiStatusOf, publicUrl, serviceUrl, wsgiApi } from './parts/openstack/api.ts';
 import { catalogFiles, otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
-import { apiCertificate } from './parts/openstack/api-tls.ts';
+import { apiCertificate, certificateConditions } from './parts/tls/api-certificate.ts';
 import { extraConfig } from './parts/openstack/extra-config.ts';
 import { authtokenSection, missingIdentity, servicePassword } from './parts/openstack/identity.ts';
 import { commonSections, databaseSection, osloConfig } from './parts/openstack/oslo.ts';
@@ -64,7 +64,7 @@ export const barbican = defineKind(
             irreplaceable: databaseMade,
             seals: true,
           }),
-          ...apiCertificate<Spec>('api'),
+          ...apiCertificate('api'),
           configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
         ],
       },
@@ -87,7 +87,8 @@ export const barbican = defineKind(
     },
     cleanUp: cleanUpFor<Spec>(),
     rebase: [acceptedData, otherCatalog],
-    status: (scope) => endpointsOf(scope, endpoint(scope)),
+    conditions: certificateConditions,
+    status: (scope) => apiStatusOf(scope, endpoint(scope)),
   },
 );
 

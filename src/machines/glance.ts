@@ -7,9 +7,10 @@ import { databaseSecrets } from './parts/data/secret.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
 import type { Schema } from './parts/data/schema.ts';
 import { volume } from './parts/data/volume.ts';
-import { apiColumn, apiStatus, endpointsOf, serviceUrl } from './parts/openstack/api.ts';
+import { apiColumn, apiStatus, apiStatusOf, serviceUrl } from './parts/openstack/api.ts';
 import { catalogFiles, otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
-import { apiCertificate, portsOf } from './parts/openstack/api-tls.ts';
+import { apiCertificate, certificateConditions } from './parts/tls/api-certificate.ts';
+import { portsOf } from './parts/tls/api-tls.ts';
 import { extraConfig } from './parts/openstack/extra-config.ts';
 import { authtokenSection, missingIdentity, servicePassword } from './parts/openstack/identity.ts';
 import { cacheSection, commonSections, databaseSection, osloConfig } from './parts/openstack/oslo.ts';
@@ -100,7 +101,7 @@ export const glance = defineKind(
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
           servicePassword<Spec>(),
-          ...apiCertificate<Spec>('api'),
+          ...apiCertificate('api'),
           configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
         ],
       },
@@ -146,7 +147,8 @@ export const glance = defineKind(
     },
     cleanUp: cleanUpFor<Spec>(),
     rebase: [acceptedData, otherCatalog],
-    status: (scope) => endpointsOf(scope, endpoint(scope)),
+    conditions: certificateConditions,
+    status: (scope) => apiStatusOf(scope, endpoint(scope)),
   },
 );
 

@@ -15,9 +15,10 @@ import {
 import type { Schema } from './parts/data/schema.ts';
 import { databaseSecrets, generated, given, password, secretDigest } from './parts/data/secret.ts';
 import { configFiles } from './parts/data/config.ts';
-import { apiColumn, apiStatus, endpointsOf, publicUrl, serviceUrl, wsgiApi } from './parts/openstack/api.ts';
+import { apiColumn, apiStatus, apiStatusOf, publicUrl, serviceUrl, wsgiApi } from './parts/openstack/api.ts';
 import { bootstrapScript } from './parts/openstack/bootstrap.ts';
-import { apiCertificate, trustVariable } from './parts/openstack/api-tls.ts';
+import { apiCertificate, certificateConditions } from './parts/tls/api-certificate.ts';
+import { trustVariable } from './parts/tls/api-tls.ts';
 import { extraConfig, settingRule } from './parts/openstack/extra-config.ts';
 import { adminPasswordIn, identityPort, identityUser } from './parts/openstack/identity.ts';
 import { cacheSection, commonSections, databaseSection, osloConfig } from './parts/openstack/oslo.ts';
@@ -157,7 +158,7 @@ export const keystone = defineKind(
             irreplaceable: databaseMade,
             seals: true,
           }),
-          ...apiCertificate<Spec>('api'),
+          ...apiCertificate('api'),
           configFiles<Spec>({ id: 'config', files }),
         ],
       },
@@ -226,9 +227,10 @@ export const keystone = defineKind(
     },
     cleanUp: [dropJob<Spec>()],
     rebase: [acceptedData],
+    conditions: certificateConditions,
     status: (scope) => {
       const dataID = contentOf(scope);
-      return { ...endpointsOf(scope, endpoint(scope)), ...(dataID === undefined ? {} : { dataID }) };
+      return { ...apiStatusOf(scope, endpoint(scope)), ...(dataID === undefined ? {} : { dataID }) };
     },
   },
 );

@@ -9,9 +9,10 @@ import { configFiles, sourceOf } from './parts/data/config.ts';
 import type { Schema } from './parts/data/schema.ts';
 import { metadataAgent, metadataAgentFiles } from './parts/nodes/neutron-node.ts';
 import { nodesStep } from './parts/nodes/node-part.ts';
-import { apiColumn, apiStatus, endpointsOf, networkPort as port, serviceUrl } from './parts/openstack/api.ts';
+import { apiColumn, apiStatus, apiStatusOf, networkPort as port, serviceUrl } from './parts/openstack/api.ts';
 import { catalogFiles, otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
-import { apiCertificate, portsOf } from './parts/openstack/api-tls.ts';
+import { apiCertificate, certificateConditions } from './parts/tls/api-certificate.ts';
+import { portsOf } from './parts/tls/api-tls.ts';
 import { extraConfig } from './parts/openstack/extra-config.ts';
 import { authtokenSection, loginSection, missingIdentity, servicePassword } from './parts/openstack/identity.ts';
 import {
@@ -135,7 +136,7 @@ export const neutron = defineKind(
             keys: { [metadataSecretOf.key]: password(32) },
             rotate: { as: 'metadata-secret' },
           }),
-          ...apiCertificate<Spec>('server'),
+          ...apiCertificate('server'),
           configFiles<Spec>({
             id: 'config',
             files,
@@ -198,7 +199,8 @@ export const neutron = defineKind(
     },
     cleanUp: cleanUpFor<Spec>(),
     rebase: [acceptedNetworks, otherCatalog],
-    status: (scope) => endpointsOf(scope, endpoint(scope)),
+    conditions: certificateConditions,
+    status: (scope) => apiStatusOf(scope, endpoint(scope)),
   },
 );
 

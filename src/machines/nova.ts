@@ -13,9 +13,10 @@ import { volumesOf } from './parts/data/volume.ts';
 import { countOf, counted } from './parts/nodes/counted.ts';
 import { hostJobs } from './parts/nodes/nova-hosts.ts';
 import { computeHosts, computeNode, computeNodes, hasEveryNode } from './parts/nodes/nova-node.ts';
-import { apiColumn, apiStatus, endpointsOf, serviceUrl } from './parts/openstack/api.ts';
+import { apiColumn, apiStatus, apiStatusOf, serviceUrl } from './parts/openstack/api.ts';
 import { otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
-import { apiCertificate, portsOf } from './parts/openstack/api-tls.ts';
+import { apiCertificate, certificateConditions } from './parts/tls/api-certificate.ts';
+import { portsOf } from './parts/tls/api-tls.ts';
 import { extraConfig } from './parts/openstack/extra-config.ts';
 import { missingIdentity, servicePassword } from './parts/openstack/identity.ts';
 import { messagingFields, messagingPorts, messagingSecret, messagingUse } from './parts/openstack/messaging.ts';
@@ -187,7 +188,7 @@ export const nova = defineKind(
           ...databaseSecrets<Spec>(),
           messagingSecret<Spec>(),
           servicePassword<Spec>(),
-          ...apiCertificate<Spec>('api', 'metadata'),
+          ...apiCertificate('api', 'metadata'),
           configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
         ],
       },
@@ -270,10 +271,10 @@ export const nova = defineKind(
     },
     cleanUp: cleanUpFor<Spec>(),
     rebase: [acceptedData, otherCatalog],
-    conditions: (scope) => [computesAvailable(scope)],
+    conditions: (scope) => [computesAvailable(scope), ...certificateConditions(scope)],
     status: (scope) => ({
       computes: computeCount(scope),
-      ...endpointsOf(scope, endpoint(scope)),
+      ...apiStatusOf(scope, endpoint(scope)),
       ...(scope.record.answers['cell-setup'] === undefined ? {} : { cellUUID: scope.record.answers['cell-setup'] }),
     }),
   },

@@ -11,10 +11,11 @@ import { memcached } from './memcached.ts';
 import { neutron } from './neutron.ts';
 import { nova } from './nova.ts';
 import { ovnNetwork } from './ovnnetwork.ts';
-import { authority, cloudTLS, securedBy } from './parts/openstack/cloud-tls.ts';
+import { backendChildren, needsPlain } from './parts/tls/backend-tls.ts';
+import { authority, cloudTLS, securedBy } from './parts/tls/cloud-tls.ts';
 import type { MessagingSpec } from './parts/openstack/messaging.ts';
-import { publicChildren, publicEndpointOf, type PublicApi } from './parts/openstack/public-endpoints.ts';
-import { publicEndpoints } from './parts/openstack/public-spec.ts';
+import { publicChildren, publicEndpointOf } from './parts/openstack/public-endpoints.ts';
+import { publicEndpoints, type PublicApi } from './parts/openstack/public-spec.ts';
 import { between, inTurn, type Held } from './parts/data/in-turn.ts';
 import { newRelease, releaseSaid, standardRelease, type Imaged } from './parts/data/releases.ts';
 import { blockOf, resource, ruled, standing, standingOf, type ResourcePart } from './parts/resource.ts';
@@ -198,7 +199,8 @@ function part(
       const publicEndpoint = kind.plan.api === undefined ? undefined : publicEndpointOf(scope, { id, kind });
       const reached = publicEndpoint === undefined ? {} : { publicEndpoint };
       const walled = networkPolicy === undefined ? {} : { networkPolicy };
-      const secured = kind.plan.api === undefined ? {} : securedBy(scope, id, (api) => made(scope, services[api], api));
+      const madeApi = (api: keyof typeof services) => made(scope, services[api], api);
+      const secured = kind.plan.api === undefined ? {} : securedBy(scope, id, madeApi, () => needsPlain(scope, apis));
       return {
         deletionPolicy,
         ...walled,
@@ -333,11 +335,6 @@ export const openStackControlPlane = defineKind(
         message: 'networkBackend ovs is not done in this version: leave it out, or write ovn',
       },
       {
-        rule: '!has(self.tls.issuerRef)',
-        message:
-          'tls.issuerRef is not done in this version: leave it out, or write caSecretName, the Secret of an authority',
-      },
-      {
         rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'",
         message:
           'what runs on nodes is let in by their addresses: write networkPolicy.nodeCIDRs, such as ["10.0.0.0/24"]',
@@ -366,7 +363,7 @@ export const openStackControlPlane = defineKind(
       PublicEndpointsOpen: {
         about: 'Users outside of the cluster are let in to the APIs, where that is asked for.',
         when: 'at once',
-        apply: publicChildren<Spec>(apis),
+        apply: [...publicChildren<Spec>(apis), ...backendChildren(apis)],
       },
     },
     conditions: (scope) => [

@@ -5,9 +5,9 @@ import { type Scope } from './engine/scope.ts';
 import { acceptedData, databaseFiles, databaseOf } from './parts/data/database.ts';
 import { databaseSecrets } from './parts/data/secret.ts';
 import { configFiles } from './parts/data/config.ts';
-import { apiColumn, apiStatus, endpointsOf, serviceUrl, wsgiApi } from './parts/openstack/api.ts';
+import { apiColumn, apiStatus, apiStatusOf, serviceUrl, wsgiApi } from './parts/openstack/api.ts';
 import { catalogFiles, otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
-import { apiCertificate } from './parts/openstack/api-tls.ts';
+import { apiCertificate, certificateConditions } from './parts/tls/api-certificate.ts';
 import { extraConfig } from './parts/openstack/extra-config.ts';
 import { authtokenSection, missingIdentity, servicePassword } from './parts/openstack/identity.ts';
 import { cacheSection, commonSections, databaseSection, osloConfig } from './parts/openstack/oslo.ts';
@@ -58,7 +58,7 @@ export const placement = defineKind(
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
           servicePassword<Spec>(),
-          ...apiCertificate<Spec>('api'),
+          ...apiCertificate('api'),
           configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
         ],
       },
@@ -81,7 +81,8 @@ export const placement = defineKind(
     },
     cleanUp: cleanUpFor<Spec>(),
     rebase: [acceptedData, otherCatalog],
-    status: (scope) => endpointsOf(scope, endpoint(scope)),
+    conditions: certificateConditions,
+    status: (scope) => apiStatusOf(scope, endpoint(scope)),
   },
 );
 

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
-import { Builtin, HTTPRoute, type KubeObject, type ResourceType } from '../kube/object.ts';
+import { install } from '../../test/support/install.ts';
+import { BackendTLSPolicy, Builtin, HTTPRoute, type KubeObject, type ResourceType } from '../kube/object.ts';
 
 let cloud: TestCloud;
 const gateway = { name: 'public', namespace: 'gateways' };
@@ -11,9 +12,10 @@ beforeEach(async () => {
   await cloud.start();
 });
 
-const write = (way?: object) =>
+const write = (way?: object, more?: object) =>
   cloud.apply('OpenStackControlPlane', 'c', {
     ovnNetwork: {},
+    ...more,
     ...(way === undefined ? {} : { endpoints: { public: way } }),
   });
 const cr = () => cloud.cr('OpenStackControlPlane', 'c');
@@ -26,30 +28,6 @@ const specOf = (object: KubeObject | undefined) => (object?.['spec'] ?? {}) as R
 const told = () => blocks.map((name) => specOf(cloud.cr(kindOf(name), `c-${name}`))['publicEndpoint']);
 const kindOf = (name: string): string => name.charAt(0).toUpperCase() + name.slice(1);
 const names = (type: ResourceType) => cloud.world.api.store.list(type, 'default').map(({ metadata }) => metadata.name);
-
-/** As somebody installs Gateway API, or what else the sandbox lacks. */
-async function install({ group, kind, plural, version }: ResourceType): Promise<void> {
-  const anything = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
-  await cloud.admin.create(Builtin.CustomResourceDefinition, {
-    apiVersion: 'apiextensions.k8s.io/v1',
-    kind: 'CustomResourceDefinition',
-    metadata: { name: `${plural}.${group}`, annotations: { 'api-approved.kubernetes.io': 'unapproved, for a test' } },
-    spec: {
-      group,
-      scope: 'Namespaced',
-      names: { kind, plural, singular: kind.toLowerCase(), listKind: `${kind}List` },
-      versions: [
-        {
-          name: version,
-          served: true,
-          storage: true,
-          subresources: { status: {} },
-          schema: { openAPIV3Schema: { type: 'object', properties: { spec: anything, status: anything } } },
-        },
-      ],
-    },
-  });
-}
 
 /** As the controller of the Gateway says whether it takes the routes as they are now. */
 async function answer(status: 'True' | 'False', message = ''): Promise<void> {
@@ -75,7 +53,7 @@ describe('Users come in by a Gateway', () => {
     });
     expect(told()).toEqual(blocks.map(() => undefined));
 
-    await install(HTTPRoute);
+    await install(cloud, HTTPRoute);
     await until(() => names(HTTPRoute).length === 5);
     await until(() => open()?.reason === 'RouteNotAccepted');
     expect(open()?.message).toContain('no controller has taken it for Gateway/public in gateways');
@@ -115,6 +93,75 @@ describe('Users come in by a Gateway', () => {
     await write();
     await until(() => isReady(cr()) && names(HTTPRoute).length === 0);
     expect(told()).toEqual(blocks.map(() => undefined));
+  });
+});
+
+describe('A Gateway before APIs with TLS', () => {
+  const way = { domains: ['example.org'], gateway };
+  const tls = { tls: { enabled: true } };
+  const modes = () => {
+    const all = blocks.map(
+      (name) => specOf(cloud.cr(kindOf(name), `c-${name}`))['tls'] as { mode: string } | undefined,
+    );
+    return [...new Set(all.map((one) => one?.mode ?? 'none'))].join();
+  };
+  const backends = (name: string) =>
+    (
+      specOf(cloud.get(HTTPRoute, name))['rules'] as { backendRefs: { name: string; port: number; weight: number }[] }[]
+    )[0]?.backendRefs ?? [];
+
+  /** With a gateway that takes every route; all the while no user is led to a port that its Service lacks. */
+  async function reach(holds: () => boolean): Promise<void> {
+    const look = (): boolean => {
+      for (const { name, port } of names(HTTPRoute).flatMap(backends)) {
+        const ports = specOf(cloud.get(Builtin.Service, name))['ports'] as { port: number }[] | undefined;
+        if (ports?.every((one) => one.port !== port) === true) throw new Error(`Service/${name} has no port ${port}`);
+      }
+      return holds();
+    };
+    for (let round = 0; round < 200 && !(await cloud.clock.until(look, 10_000)); round++) await answer('True');
+    expect(holds(), `${modes()}: ${conditionOf(cr(), 'Ready')?.message}`).toBe(true);
+  }
+
+  it.each([
+    { back: 'without TLS', last: 'none', again: () => write(way) },
+    {
+      back: 'where it is told to',
+      last: 'Preferred',
+      again: () => write({ ...way, gateway: { ...gateway, backendTLS: false } }, tls),
+    },
+  ])('calls them so once it has said that it can, and goes back $back', async ({ last, again }) => {
+    await install(cloud, HTTPRoute);
+    await write(way, tls);
+    await reach(() => open()?.message.includes('does not know BackendTLSPolicy') === true);
+    await install(cloud, BackendTLSPolicy);
+    await reach(() => conditionOf(cr(), 'Ready')?.reason === 'PolicyNotAccepted');
+    expect(modes()).toBe('Preferred');
+    expect(backends('c-nova')).toMatchObject([
+      { port: 8774, weight: 1 },
+      { port: 13774, weight: 0 },
+    ]);
+
+    const status = { ancestors: [{ ancestorRef: gateway, conditions: [{ type: 'Accepted', status: 'True' }] }] };
+    for (const name of names(BackendTLSPolicy))
+      await cloud.admin.mergePatch(
+        BackendTLSPolicy,
+        { namespace: 'default', name },
+        { status },
+        { subresource: 'status' },
+      );
+    await reach(() => modes() === 'Required' && isReady(cr()));
+    expect(backends('c-nova')).toMatchObject([{ port: 13774, weight: 1 }]);
+    expect(specOf(cloud.get(BackendTLSPolicy, 'c-neutron'))['validation']).toMatchObject({
+      hostname: 'c-neutron-server.default.svc',
+    });
+    const authority = cloud.get(Builtin.Secret, 'c-authority')?.['data'] as { 'tls.crt': string };
+    expect(cloud.get(Builtin.ConfigMap, 'c-ca-bundle')?.['data']).toEqual({ 'ca.crt': atob(authority['tls.crt']) });
+
+    await again();
+    await reach(() => modes() === last && isReady(cr()) && names(BackendTLSPolicy).length === 0);
+    expect(backends('c-nova')).toMatchObject([{ port: 8774, weight: 1 }]);
+    expect(cloud.get(Builtin.ConfigMap, 'c-ca-bundle')).toBeUndefined();
   });
 });
 

@@ -17,6 +17,8 @@ export interface Disturbance {
   readonly mayFail?: readonly Asked[];
   /** The Jobs that run anew for it, and no others. */
   readonly reruns?: readonly string[];
+  /** What of the data may be another afterwards. */
+  readonly ignores?: RegExp;
   /** How long it may take until all is Ready again. */
   readonly seconds?: number;
 }
@@ -59,7 +61,14 @@ export const workloads = {
 const rows: string[] = [];
 
 /** Does it to the whole cloud under load, and looks at all of it when it is over. */
-export async function disturb({ what, change, mayFail = [], reruns = [], seconds = 180 }: Disturbance): Promise<void> {
+export async function disturb({
+  what,
+  change,
+  mayFail = [],
+  reruns = [],
+  ignores = /^$/,
+  seconds = 180,
+}: Disturbance): Promise<void> {
   const before = await standing();
   const start = Date.now();
   await change();
@@ -78,7 +87,7 @@ export async function disturb({ what, change, mayFail = [], reruns = [], seconds
   expect(outside.map(([service, { errors }]) => `${service}: ${errors.join(', ')}`)).toEqual([]);
   const after = await standing();
   expect(changed(before.jobs, after.jobs)).toEqual(reruns.map((each) => `${name}-${each}`).toSorted());
-  expect(after.data).toBe(before.data);
+  expect(after.data.replace(ignores, '')).toBe(before.data.replace(ignores, ''));
   expect((await runs(cloud)).filter(({ pods }) => pods !== 1)).toEqual([]);
 }
 

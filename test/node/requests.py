@@ -141,6 +141,8 @@ def again_and_again(service, every, ask):
             ask()
         except Wrong as wrong:
             line.update(ok=False, error=str(wrong))
+        except requests.exceptions.SSLError as error:
+            line.update(ok=False, error=str(error).rpartition("Caused by ")[2])
         except Exception as error:  # pylint: disable=broad-except
             line.update(ok=False, error=type(error).__name__)
         line["took"] = time.time() - at

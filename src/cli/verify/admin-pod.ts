@@ -1,5 +1,5 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
-import { apiCertificateOf } from '../../machines/parts/data/encryption.ts';
+import { authorityFile } from '../../machines/parts/data/encryption.ts';
 import { identityUrlOf, identityUser } from '../../machines/parts/openstack/identity.ts';
 import type { Secured } from '../../machines/parts/spec.ts';
 
@@ -26,7 +26,7 @@ export const admin = {
 const trusted = '/etc/openstack';
 
 function authorityOf(keystone: string) {
-  return { secretName: apiCertificateOf({ name: keystone }), items: [{ key: 'ca.crt', path: 'ca.crt' }] };
+  return { secretName: `${keystone}-config`, items: [{ key: authorityFile('apis'), path: 'ca.crt' }] };
 }
 
 /** What a Pod is that ends, is the user admin of a cloud, and may run where Pod Security `restricted` is enforced. */

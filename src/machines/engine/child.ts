@@ -199,8 +199,8 @@ export type Generator =
   | { readonly make: 'password'; readonly length: number }
   /** So many random bytes, in URL-safe base64 with padding: a key. */
   | { readonly make: 'key'; readonly bytes: number }
-  /** An Ed25519 private key in PEM. */
-  | { readonly make: 'signing key' }
+  /** A private key in PEM: Ed25519, or P-256 for what gateways and browsers have to take. */
+  | { readonly make: 'signing key'; readonly curve?: 'P-256' }
   /** In PEM, for the signing key of that name, which stands before it and is behind the authority, too; with names of the DNS. */
   | {
       readonly make: 'certificate';
@@ -208,9 +208,17 @@ export type Generator =
       readonly as: 'authority' | 'member';
       readonly names?: readonly string[];
       /** Another Secret, with the authority that has signed it. */
-      readonly by?: string;
+      readonly by?: Source;
     }
   /** What another Secret has under this key. */
-  | { readonly make: 'copy'; readonly of: string; readonly key: string }
+  | { readonly make: 'copy'; readonly of: Source; readonly key: string }
+  /** What is no secret. */
+  | { readonly make: 'text'; readonly text: string }
   /** A fernet key directory: `0` staged, the highest primary; rotation keeps at most `keep`. */
   | { readonly make: 'fernet'; readonly keep: number };
+
+/** Another Secret, only as it was seen: if it has changed since, it is looked at again. */
+export interface Source {
+  readonly name: string;
+  readonly resourceVersion: string | undefined;
+}

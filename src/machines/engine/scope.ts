@@ -1,5 +1,6 @@
 import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
 import type { Annotation } from './annotations.ts';
+import type { Certificates } from './certificates.ts';
 import type { Digest } from './digest.ts';
 import { isSameTerm, type Ledger } from './ledger.ts';
 import type { ReachedBy } from './reached.ts';
@@ -35,10 +36,11 @@ export interface SecretView extends KubeObject {
   rewritten?: string;
   /** Where a person has written it: keys whose value is no line of text, or, called by a number, no Fernet key. */
   unfit?: readonly string[];
+  certificates?: Certificates;
 }
 
 /** The keys that Secrets of users are read by: the cache has them, however many others there are. */
-export const givenKeys = ['password', 'transport_url', 'tls.crt', 'tls.key'] as const;
+export const givenKeys = ['password', 'transport_url'] as const;
 
 /** What the cache has of an object of ours into which somebody has written more than is read of any. */
 export interface UnreadView extends KubeObject {

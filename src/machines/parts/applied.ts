@@ -66,6 +66,7 @@ export function applied<Spec>(part: Applied<Spec>): Child<Spec> {
 function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>): Finding {
   const name = child.nameIn(scope);
   const by = { kind: part.type.kind, name };
+  if (part.type.isOptional === true && !scope.lookup.isServed(part.type)) return unknownKind(part.type, by, scope.now);
   const want = part.want(scope, child);
   const live = scope.lookup.get(part.type, { namespace: scope.namespace, name });
   // What is there stays as it is while nobody can say whether it should be otherwise.
@@ -107,6 +108,12 @@ function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>)
   // Both are undone in one turn: each time that anything is written, a policy has its say on all of it.
   const repair = additions === undefined ? broughtBack(scope, live, due, mirrorHint(scope, object, live)) : restoration;
   return { by, ...judged, ...repair };
+}
+
+/** It may be installed at any time, and nothing else tells of it. */
+function unknownKind({ kind, group, version }: ResourceType, by: Finding['by'], now: number): Finding {
+  const message = `the cluster does not know ${kind} of ${group}/${version}`;
+  return { is: 'blocked', settled: false, reason: 'KindMissing', message, by, stalled: true, wakeAt: now + 30_000 };
 }
 
 function judgementOf<Spec>(scope: Scope<Spec>, part: Applied<Spec>, live: KubeObject, want: Wanted): Judgement {

@@ -298,11 +298,37 @@ export interface Walled {
 
 export const tlsModes = ['Optional', 'Preferred', 'Required'] as const;
 
+export const issuerRef = z
+  .strictObject({
+    name: objectName('an issuer', 253).describe('Its name.'),
+    kind: text(63, /^[A-Z][A-Za-z0-9]*$/, 'write a kind, such as Issuer or ClusterIssuer')
+      .default('Issuer')
+      .describe('Its kind.'),
+    group: objectName('an API group', 253).default('cert-manager.io').describe('The group of that kind.'),
+  })
+  .optional()
+  .describe('An issuer of cert-manager, which signs and renews the certificates.');
+
+export const caSecretName = objectName('a Secret in this namespace')
+  .optional()
+  .describe(
+    'A Secret with an authority that signs the certificates (`tls.crt`, `tls.key`). With issuerRef: with the authority of an issuer that does not tell it (`ca.crt`).',
+  );
+
+const certificates = text(
+  32_768,
+  /^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$/,
+  'write certificates in PEM, each with the end of its last line, and no key',
+).optional();
+
 export const tls = z
   .strictObject({
-    caSecretName: objectName('a Secret in this namespace').describe(
-      'A Secret with an authority, as cert-manager makes it (`tls.crt`, `tls.key`): it signs the certificate of the API.',
+    issuerRef,
+    caSecretName,
+    caBundle: certificates.describe(
+      'Authorities that it trusts, as all do who call it. A new certificate by any other waits. Default: it trusts who has signed its own, and takes any.',
     ),
+    nextCABundle: certificates.describe('Authorities that it trusts besides, while others may not yet.'),
     mode: z
       .enum(tlsModes)
       .default('Required')
@@ -310,6 +336,12 @@ export const tls = z
         'Optional: the API answers with TLS and without, and others call it without. Preferred: they call it with TLS. Required: it answers to nothing else.',
       ),
   })
+  .meta(
+    refusedUnless({
+      rule: 'has(self.issuerRef) || has(self.caSecretName)',
+      message: 'somebody has to sign its certificate: write issuerRef or caSecretName',
+    }),
+  )
   .optional()
   .describe('TLS of the API. Default: none.');
 

@@ -1,12 +1,14 @@
 import { FIELD_MANAGER } from '../../kube/client.ts';
 import { Builtin, resourceName, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
+import { Certified } from '../../machines/engine/certificates.ts';
 import { digestIn, type Digest } from '../../machines/engine/digest.ts';
 import { controllerOf } from '../../machines/engine/ownership.ts';
 import { proofOf } from '../../machines/engine/proof.ts';
 import { GROUP } from '../../machines/engine/resource.ts';
 import { givenKeys, type SecretView, type UnreadView } from '../../machines/engine/scope.ts';
 import { isPem } from '../../machines/engine/text.ts';
+import { certificatesIn } from './certificates.ts';
 import { nameOf, slimMetadata } from './slim-metadata.ts';
 
 /** A Pod as the cache keeps it: what tells how it does, and where. */
@@ -124,6 +126,9 @@ function slimSecret(secret: KubeObject, digest: Digest): SecretView {
   const rewritten = isOurs ? rewrittenAt(secret) : undefined;
   const isOfPerson = !isOurs || rewritten !== undefined;
   const unfit = isOfPerson ? read.filter((key) => data[key] !== undefined && !isFit(key, data[key])) : [];
+  const isCertified = isOurs
+    ? Object.values<unknown>(Certified).includes(metadata.labels?.[Label.component])
+    : 'tls.crt' in data || 'ca.crt' in data;
   return {
     apiVersion,
     kind,
@@ -133,6 +138,7 @@ function slimSecret(secret: KubeObject, digest: Digest): SecretView {
     digests: digestsBy(digestIn(digest, metadata.namespace ?? '')),
     formerly: digestsBy(digest),
     ...(unfit.length === 0 ? {} : { unfit }),
+    ...(isCertified ? { certificates: certificatesIn(data) } : {}),
     ...(rewritten === undefined ? {} : { rewritten: rewritten.slice(0, 32) }),
   };
 }

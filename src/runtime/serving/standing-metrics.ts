@@ -3,7 +3,7 @@ import type { Kind } from '../../machines/engine/kind.ts';
 import { storedStatus } from '../../machines/engine/status/stored.ts';
 
 /** Those that people alert on. */
-const told = new Set(['Ready', 'Available', 'Stalled', 'ComputesAvailable', 'ChassisAvailable']);
+const told = new Set(['Ready', 'Available', 'Stalled', 'ComputesAvailable', 'ChassisAvailable', 'CertificateExpiring']);
 
 const help = {
   machine_instances: 'Resources by the state of their machine',

@@ -4,7 +4,7 @@ import { at, choice, count, type Field, type Mistake, text, unknownIn, wrong, ty
 /** `endpoints.public` of a cloud. */
 
 const domain = 'cloud.example.org';
-const gateway = { name: 'public', namespace: 'gateways', sectionName: 'web' };
+const gateway = { name: 'public', namespace: 'gateways', sectionName: 'web', backendTLS: false };
 const byGateway = { domains: [domain], gateway };
 const byIngress = { domains: [domain], ingress: {} };
 const byService = { domains: [domain], service: { type: 'NodePort' } };
@@ -93,6 +93,7 @@ export const endpoints: Field = {
     ...named('gateway.name', 'a Gateway', 63),
     ...named('gateway.namespace', 'a namespace', 63),
     ...named('gateway.sectionName', 'a listener', 253),
+    wrong(within('gateway.backendTLS'), 'no', 'must be of type boolean: "string"'),
 
     unknownIn({ path: place('ingress'), give: (value) => given(mergePatch(byIngress, { ingress: value })) }),
     wrong(within('ingress', byIngress), [], 'must be of type object: "array"'),

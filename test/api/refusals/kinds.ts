@@ -13,7 +13,7 @@ import {
   wrong,
 } from './field.ts';
 import { endpoints } from './endpoints.ts';
-import { extraConfig, immutable, networkPolicy, ofSeveral, release, secret, storage } from './shared.ts';
+import { issuerRef, extraConfig, immutable, networkPolicy, ofSeveral, release, secret, storage } from './shared.ts';
 
 /** What is a kind's own, or other than in `shared`. */
 export interface Own {
@@ -281,18 +281,7 @@ export const ownOf: Readonly<Record<string, Own>> = {
           edge: false,
         },
         caSecretName: secret('tls.caSecretName'),
-        issuerRef: never(
-          text(
-            'tls.issuerRef',
-            63,
-            'write the name of a cert-manager issuer: a-z, 0-9, - and ., such as my-own',
-            ['', 'My', 'a b'],
-            {},
-          ),
-          'tls.issuerRef',
-          'letsencrypt',
-          'tls.issuerRef is not done in this version: leave it out, or write caSecretName',
-        ),
+        issuerRef,
       }),
     },
     mistakes: [

@@ -57,6 +57,41 @@ export const secret = (path: string): Field =>
     },
   );
 
+const ofIssuer = (field: string) => ({
+  path: `tls.issuerRef.${field}`,
+  give: (value: unknown) => ({ tls: { issuerRef: { name: 'site', [field]: value } } }),
+});
+
+export const issuerRef: Field = group(
+  'tls.issuerRef',
+  {
+    name: text(ofIssuer('name'), 253, 'write the name of an issuer', ['', 'My', 'a b'], {
+      full: 'site',
+      edge: 'a'.repeat(253),
+    }),
+    kind: text(ofIssuer('kind'), 63, 'write a kind, such as Issuer or ClusterIssuer', ['', 'issuer'], {
+      full: 'ClusterIssuer',
+      edge: 'A'.repeat(63),
+    }),
+    group: text(ofIssuer('group'), 253, 'write the name of an API group', ['', 'cert-manager.io/v1'], {
+      full: 'example.org',
+      edge: 'a'.repeat(253),
+    }),
+  },
+  [wrong('tls.issuerRef', {}, 'Required value', { field: 'spec.tls.issuerRef.name' })],
+);
+
+const pem = (of: string): string => `-----BEGIN ${of}-----\nAAAA\n-----END ${of}-----\n`;
+
+const bundle = (field: string): Field =>
+  text(
+    { path: `tls.${field}`, give: (value) => ({ tls: { caSecretName: 'ca', [field]: value } }) },
+    32_768,
+    'write certificates in PEM',
+    ['', 'AAAA', pem('CERTIFICATE').trim(), pem('CERTIFICATE') + pem('PRIVATE KEY')],
+    { full: pem('CERTIFICATE'), edge: pem('CERTIFICATE').repeat(500) },
+  );
+
 const ref = (path: string, kind: string, standard: string): Field =>
   text(
     path,
@@ -459,14 +494,24 @@ export const shared: Readonly<Record<string, Field>> = {
   tls: group(
     'tls',
     {
+      issuerRef,
       caSecretName: secret('tls.caSecretName'),
+      caBundle: bundle('caBundle'),
+      nextCABundle: bundle('nextCABundle'),
       mode: choice({ path: 'tls.mode', give: (mode) => ({ tls: { caSecretName: 'ca', mode } }) }, [
         'Optional',
         'Preferred',
         'Required',
       ]),
     },
-    [{ what: 'TLS without an authority', spec: { tls: {} }, field: 'spec.tls.caSecretName', says: 'Required value' }],
+    [
+      {
+        what: 'TLS without an authority',
+        spec: { tls: {} },
+        field: 'spec.tls',
+        says: 'somebody has to sign its certificate: write issuerRef or caSecretName',
+      },
+    ],
   ),
   publicEndpoint: text(
     'publicEndpoint',

@@ -1,4 +1,11 @@
-import { Builtin, HTTPRoute, resourceName, type ResourceType } from '../../../kube/object.ts';
+import {
+  BackendTLSPolicy,
+  Builtin,
+  Certificate,
+  HTTPRoute,
+  resourceName,
+  type ResourceType,
+} from '../../../kube/object.ts';
 import type { Child } from '../child.ts';
 import type { Kind } from '../kind.ts';
 import { GROUP } from '../resource.ts';
@@ -23,7 +30,7 @@ const needed: Readonly<Record<Child<unknown>['verb'], readonly string[]>> = {
 
 /**
  * Workloads are deleted to be made again with a larger volume, and before their data goes; budgets with the second Pod; what
- * leads in from outside as another way is asked for.
+ * leads in from outside as another way is asked for; what an issuer is asked for as another one signs.
  */
 const deletable: readonly string[] = [
   Builtin.Deployment,
@@ -33,6 +40,9 @@ const deletable: readonly string[] = [
   Builtin.Service,
   Builtin.NetworkPolicy,
   HTTPRoute,
+  BackendTLSPolicy,
+  Builtin.ConfigMap,
+  Certificate,
   Builtin.Ingress,
 ].map(resourceName);
 

@@ -8,7 +8,7 @@ const needNothing = new Set(
   `Absent AnnotationMisread Asked Available Bound CleanUpSkipped CopyKnown DataAccepted DataTakenBack DeadlineExceeded DefinitionDeleted
   DependencyNotAvailable Done Drifted Exists JobRunning JobTerminating KeyChanged NamespaceTerminating NoAddress NoAnswer NoCopyKnown
   NotNeeded NotReady NotRun OldRunActive Orphaned Overtaken PodNotSeen PodsTerminating Progressing Ready Rendered RollingOut
-  SecretChanged SecretNotReady Serving Skipped Succeeded Terminating Unknown UnknownRotation Unseen Waiting`.split(
+  SecretChanged SecretNotReady Serving Skipped Succeeded Terminating Unknown UnknownRotation Unseen Valid Waiting`.split(
     /\s+/,
   ),
 );

@@ -24,7 +24,15 @@ const describe = 'kubectl -n $NS describe $OBJECT';
 const retry = 'kubectl openstack retry -n $NS $RESOURCE';
 const edit = 'kubectl -n $NS edit $SPEC';
 const explained = 'kubectl -n $NS describe $RESOURCE';
+const issuers = 'kubectl -n $NS get certificates,certificaterequests,issuers,clusterissuers -o wide';
 
+const renewal: Remedy = {
+  isForPeople: true,
+  about:
+    'See why the issuer does not renew it, or write a new authority into its Secret: the cloud goes over by itself.',
+  commands: [issuers, edit],
+  more: 'tls.md',
+};
 const image: Remedy = {
   about: 'The image cannot be fetched: see to its name, the pull Secret, and whether the registry answers.',
   commands: [describe],
@@ -91,7 +99,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   KindMissing: {
     isForPeople: true,
     about:
-      'The cluster has no such kind of object: install what brings it, such as Gateway API, or ask for another way in. It is looked for twice a minute.',
+      'The cluster has no such kind of object: install what brings it, such as Gateway API or cert-manager, or ask for what goes without. It is looked for twice a minute.',
     commands: ['kubectl api-resources', edit],
     more: 'public-endpoints.md',
   },
@@ -106,6 +114,33 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     commands: [describe, edit],
     more: 'public-endpoints.md',
   },
+  PolicyNotAccepted: {
+    about:
+      'The gateway does not say that it calls the API by TLS. Where it knows no BackendTLSPolicy, write `backendTLS: false` beside its name.',
+    commands: [describe, edit],
+    more: 'tls.md',
+  },
+  IPv6Unsupported: {
+    isForPeople: true,
+    about: 'The programs listen on IPv4 alone: it takes a cluster whose first range of Services is one of IPv4.',
+    commands: [describe, 'kubectl get servicecidrs'],
+  },
+
+  // Certificates
+  CertificatePending: {
+    about: 'The issuer has not signed yet. Where that lasts: it has to be there and Ready, and the request approved.',
+    commands: [describe, issuers],
+    more: 'tls.md',
+  },
+  CertificateInvalid: {
+    isForPeople: true,
+    about:
+      'No client would take this certificate, so no Pod gets it: mend what the sentence says, or name another who signs.',
+    commands: [describe, edit],
+    more: 'tls.md',
+  },
+  CertificateExpired: renewal,
+  RenewalOverdue: renewal,
 
   // Jobs
   JobFailed: {

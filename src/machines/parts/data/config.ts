@@ -7,7 +7,8 @@ import type { Scope, SecretView } from '../../engine/scope.ts';
 import { secretsIn, type Text } from '../../engine/text.ts';
 import { applied, isLastApplied, type Unknown } from '../applied.ts';
 import { restored } from '../restored.ts';
-import { apiCertificateOf, authorityFiles, isAuthorityFile } from './encryption.ts';
+import { apiCertificateOf } from '../tls/served.ts';
+import { authorityFiles, isAuthorityFile } from './encryption.ts';
 import { secretDigest } from './secret.ts';
 
 /**
@@ -76,9 +77,10 @@ export function sourceOf<Spec>(
     const digested = (part: Text[number]): unknown =>
       typeof part === 'string' ? part : [part.secret, part.key, part.as, secretDigest(scope, part)];
     const { tls } = scope.cr.spec as { tls?: { mode?: string } };
-    // Programs keep the catalog that they were given, and the certificate: with others they are started anew, Pod by Pod.
+    // Programs keep the catalog that they were given, and uwsgi its certificate: with others they are started anew, Pod by Pod.
+    const serves = read.some(([name]) => name.endsWith('uwsgi.ini'));
     const certificate = { secret: apiCertificateOf(scope), key: 'tls.crt' };
-    const more = tls?.mode === undefined ? [] : [tls.mode, secretDigest(scope, certificate)];
+    const more = tls?.mode === undefined ? [] : [tls.mode, serves && secretDigest(scope, certificate)];
     source = scope.digest(JSON.stringify([...read.map(([name, text]) => [name, text.map(digested)]), ...more]));
     sources.set(of, source);
   }

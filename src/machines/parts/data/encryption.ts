@@ -6,6 +6,8 @@ import { childName, type Scope, type SecretView } from '../../engine/scope.ts';
 import type { Text } from '../../engine/text.ts';
 import { besides } from '../optional.ts';
 import { has, hasGained } from '../pods/template.ts';
+import type { Secured } from '../spec.ts';
+import { trustedText } from '../tls/served.ts';
 import { generated, secretDigest } from './secret.ts';
 
 /**
@@ -77,15 +79,8 @@ type Use = 'database' | 'messaging';
 type Trusted = Use | 'apis';
 const all: readonly Trusted[] = ['database', 'messaging', 'apis'];
 
-/** The Secret with the certificate of an API for who calls it inside. That for users outside is called `-tls`. */
-export function apiCertificateOf(scope: { readonly name: string }): string {
-  return childName(scope, apiCertificateId);
-}
-
-export const apiCertificateId = 'internal-tls';
-
 export function trustsApis<Spec>({ cr }: Scope<Spec>): boolean {
-  return (cr.spec as { tls?: { caSecretName?: string } }).tls?.caSecretName !== undefined;
+  return (cr.spec as Secured).tls !== undefined;
 }
 
 function trustedBy<Spec>(scope: Scope<Spec>): readonly Trusted[] {
@@ -107,7 +102,8 @@ export function speaksTLS<Spec>(scope: Scope<Spec>, use: Use): boolean {
   return isTold || isNew || scope.cr.metadata.annotations?.[Annotation.renew] === 'true';
 }
 
-const authorityFile = (of: Trusted): string => `${of}.crt`;
+/** The key of the Secret `-config` that has it. */
+export const authorityFile = (of: Trusted): string => `${of}.crt`;
 
 /** Every program of a client reads it. */
 export function isAuthorityFile(name: string): boolean {
@@ -129,7 +125,7 @@ export function authorityPaths<Spec>(scope: Scope<Spec>, ...of: readonly Trusted
 export function authorityFiles<Spec>(scope: Scope<Spec>): Files {
   return Object.fromEntries(
     trustedBy(scope).map((one): [string, Text] => {
-      if (one === 'apis') return [authorityFile(one), [{ secret: apiCertificateOf(scope), key: 'ca.crt', as: 'pem' }]];
+      if (one === 'apis') return [authorityFile(one), trustedText(scope as Scope<Secured>)];
       const { kind, name } = scope.peer(one);
       const secret = childName({ name }, id);
       return [authorityFile(one), [{ secret, key: 'ca.crt', of: `${kind}/${name}`, as: 'pem' }]];

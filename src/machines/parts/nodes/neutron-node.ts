@@ -5,7 +5,7 @@ import { tlsPort } from '../../engine/reached.ts';
 import type { Unknown } from '../applied.ts';
 import { sourceOf } from '../data/config.ts';
 import { authorityPath, authorityPaths } from '../data/encryption.ts';
-import { isCalledByTLS } from '../openstack/api-tls.ts';
+import { isCalledByTLS } from '../tls/api-tls.ts';
 import { metadataSecretOf } from '../openstack/metadata.ts';
 import { networkOf, ovnPaths, ovnSection } from '../openstack/ovn-client.ts';
 import { kollaFiles, kollaPod, type KollaProgram } from '../pods/kolla-pod.ts';

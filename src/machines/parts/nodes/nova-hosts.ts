@@ -6,7 +6,7 @@ import { isOvertaken, overtake, parseKey, type Key } from '../../engine/ledger.t
 import { childName, type Scope } from '../../engine/scope.ts';
 import { onDatabase } from '../data/database.ts';
 import { deletionOf } from '../deletion-of.ts';
-import { trustVariable } from '../openstack/api-tls.ts';
+import { trustVariable } from '../tls/api-tls.ts';
 import { identityPrelude } from '../openstack/identity-script.ts';
 import { identityUrl } from '../openstack/identity.ts';
 import { optional } from '../optional.ts';

@@ -5,7 +5,8 @@ import { childName, type Scope } from '../../engine/scope.ts';
 import { sourceOf } from '../data/config.ts';
 import { tlsPort } from '../../engine/reached.ts';
 import type { Secured } from '../spec.ts';
-import { isCalledByTLS, portsOf } from './api-tls.ts';
+import { certificateField, certificateStatus } from '../tls/api-certificate.ts';
+import { isCalledByTLS, portsOf } from '../tls/api-tls.ts';
 import { budget } from '../pods/budget.ts';
 import { directPod, type Mount, type Placement } from '../pods/pod-spec.ts';
 import { service } from '../pods/service.ts';
@@ -16,6 +17,7 @@ import { deployment } from '../pods/workload.ts';
 export const apiStatus = {
   apiEndpoint: z.string().max(255).optional().describe('URL of the API inside the cluster.'),
   publicEndpoint: z.string().max(300).optional().describe('URL of the API for users outside of the cluster.'),
+  certificate: certificateField,
 };
 
 /** What a service with an API says of who reaches it. */
@@ -23,10 +25,14 @@ export interface PublicSpec extends Secured {
   readonly publicEndpoint?: string | undefined;
 }
 
-/** Its URLs, for its status: `inside` is the one for other services. */
-export function endpointsOf<Spec extends PublicSpec>({ cr: { spec } }: Scope<Spec>, inside: string) {
-  const outside = publicUrl(spec, inside);
-  return { apiEndpoint: inside, ...(outside === inside ? {} : { publicEndpoint: outside }) };
+/** Its URLs and its certificate, for its status: `inside` is the URL for other services. */
+export function apiStatusOf(scope: Scope<PublicSpec>, inside: string) {
+  const outside = publicUrl(scope.cr.spec, inside);
+  return {
+    apiEndpoint: inside,
+    ...(outside === inside ? {} : { publicEndpoint: outside }),
+    ...certificateStatus(scope),
+  };
 }
 
 /** The URL for users, with the path of the one inside; that one where nothing leads in. */

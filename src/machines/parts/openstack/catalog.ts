@@ -9,7 +9,7 @@ import { imageOfPeer, type Program } from '../pods/pod-spec.ts';
 import { bin, configMounts } from '../pods/program.ts';
 import { identityPrelude } from './identity-script.ts';
 import { publicUrl, type PublicSpec } from './api.ts';
-import { trustVariable } from './api-tls.ts';
+import { trustVariable } from '../tls/api-tls.ts';
 import { adminPasswordOf, identityUrl, identityUser, regionOf } from './identity.ts';
 
 /** How a service stands in Keystone: its user, and its entry in the catalog. */

@@ -4,7 +4,7 @@ import type { Ini, SecretRef } from '../../engine/text.ts';
 import type { Unknown } from '../applied.ts';
 import { generated, password } from '../data/secret.ts';
 import { apiOf, urlOf, type ApiOf } from './api.ts';
-import { trustOption } from './api-tls.ts';
+import { trustOption } from '../tls/api-tls.ts';
 import { memcachedServer } from './oslo.ts';
 
 export const identityPort = 5000;

@@ -7,7 +7,7 @@ import { computeNodeFiles, libvirtSections, type NovaSpec } from '../nodes/nova-
 import { has } from '../pods/template.ts';
 import { uwsgiFiles } from '../pods/uwsgi.ts';
 import { apiOf, networkUrl, type PublicSpec } from './api.ts';
-import { trustOption } from './api-tls.ts';
+import { trustOption } from '../tls/api-tls.ts';
 import { type CatalogEntry, catalogFiles } from './catalog.ts';
 import { cellScript, discoverScript, novaSchemaScript } from './cell-scripts.ts';
 import { authtokenSection, loginSection, regionOf } from './identity.ts';

@@ -1,27 +1,18 @@
-import type { KubeObject, ResourceType } from '../../../kube/object.ts';
+import type { KubeObject } from '../../../kube/object.ts';
 import type { Child } from '../../engine/child.ts';
-import type { Kind } from '../../engine/kind.ts';
 import { objectFor, selectorFor } from '../../engine/ownership.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import { applied } from '../applied.ts';
 import { forEach } from '../several.ts';
-import type { PublicEndpoints } from './public-spec.ts';
+import { backendsOf } from '../tls/backend-tls.ts';
+import type { Cloud } from '../tls/cloud-tls.ts';
+import type { PublicApi, PublicEndpoints } from './public-spec.ts';
 import { outsideOf, ways, type Way } from './ways-in.ts';
 
 /** How users reach the APIs of a cloud from outside of the cluster. */
 
-interface Published {
-  readonly endpoints?: { readonly public?: PublicEndpoints | undefined } | undefined;
-}
-
-/** A service with an API, and the name that its resource has behind that of the cloud. */
-export interface PublicApi {
-  readonly id: string;
-  readonly kind: Kind;
-}
-
 /** What lets users in, an object for each API, by the way that the spec names. What is there of another way goes. */
-export function publicChildren<Spec extends Published>(apis: readonly PublicApi[]): readonly Child<Spec>[] {
+export function publicChildren<Spec extends Cloud>(apis: readonly PublicApi[]): readonly Child<Spec>[] {
   return ways.map((way) =>
     forEach<Spec>({
       id: way.id,
@@ -31,7 +22,7 @@ export function publicChildren<Spec extends Published>(apis: readonly PublicApi[
   );
 }
 
-function entrance<Spec extends Published>(way: Way, id: string, name: string, apis: readonly PublicApi[]): Child<Spec> {
+function entrance<Spec extends Cloud>(way: Way, id: string, name: string, apis: readonly PublicApi[]): Child<Spec> {
   const { type, suffix, annotations: annotationsFor, closed } = way;
   return applied<Spec>({
     id,
@@ -41,7 +32,6 @@ function entrance<Spec extends Published>(way: Way, id: string, name: string, ap
       const api = apis.find((one) => one.id === name);
       const wanted = scope.cr.spec.endpoints?.public;
       if (api === undefined || wanted === undefined) throw new Error(`there is no way in to '${name}'`);
-      if (!scope.lookup.isServed(type)) return { blocked: unknownKind(type, self.nameIn(scope), scope.now) };
       const spec = way.spec(behind(scope, api, wanted), wanted);
       return { object: { ...objectFor(scope, self, id), spec }, told: annotationsFor?.(wanted) };
     },
@@ -67,13 +57,8 @@ function entrance<Spec extends Published>(way: Way, id: string, name: string, ap
 
 const OPEN = 'Open';
 
-/** It may be installed at any time, and nothing else tells of it. */
-function unknownKind({ kind, group, version }: ResourceType, name: string, now: number) {
-  const message = `the cluster does not know ${kind} of ${group}/${version}`;
-  return { reason: 'KindMissing', message, by: { kind, name }, stalled: true, wakeAt: now + 30_000 };
-}
-
-function behind<Spec>(scope: Scope<Spec>, { id, kind: { plan, declaration } }: PublicApi, wanted: PublicEndpoints) {
+function behind(scope: Scope<Cloud>, { id, kind }: PublicApi, wanted: PublicEndpoints) {
+  const { plan, declaration } = kind;
   const name = childName(scope, id);
   const workload = plan.scales ?? '';
   return {
@@ -81,6 +66,7 @@ function behind<Spec>(scope: Scope<Spec>, { id, kind: { plan, declaration } }: P
     hosts: hostsOf(id, wanted),
     service: childName({ name }, workload),
     port: plan.api?.port ?? 0,
+    backends: backendsOf(scope, { id, kind }),
     transfers: plan.api?.transfers === true,
     selector: selectorFor({ kind: declaration.kind, name }, workload),
   };
@@ -95,10 +81,7 @@ function hostsOf(id: string, { hosts: named, domains = [] }: PublicEndpoints = {
  * `https://glance.cloud.example.org`: where users reach this API. While the way there is closed it is what it was before:
  * nobody is sent where no one answers.
  */
-export function publicEndpointOf<Spec extends Published>(
-  scope: Scope<Spec>,
-  { id, kind }: PublicApi,
-): string | undefined {
+export function publicEndpointOf<Spec extends Cloud>(scope: Scope<Spec>, { id, kind }: PublicApi): string | undefined {
   const wanted = scope.cr.spec.endpoints?.public;
   const way = ways.find(({ field }) => wanted?.[field] !== undefined);
   if (wanted === undefined || way === undefined) return undefined;

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { Kind } from '../../engine/kind.ts';
 import { annotations, objectName, refusedUnless, text } from '../spec.ts';
 
 /** `endpoints.public`: how users reach the APIs from outside of the cluster. */
@@ -14,6 +15,10 @@ const gateway = z.strictObject({
   name: objectName('a Gateway').describe('Its name.'),
   namespace: objectName('a namespace').optional().describe('Its namespace. Default: that of the cloud.'),
   sectionName: objectName('a listener', 253).optional().describe('One of its listeners. Default: all that fit.'),
+  backendTLS: z
+    .boolean()
+    .optional()
+    .describe('With tls.enabled: false for one that knows no BackendTLSPolicy. Default: true.'),
 });
 
 const ingress = z.strictObject({
@@ -91,3 +96,9 @@ export function publicEndpoints(names: readonly string[]) {
 }
 
 export type PublicEndpoints = z.output<ReturnType<typeof publicEndpoints>>;
+
+/** A service with an API, and the name that its resource has behind that of the cloud. */
+export interface PublicApi {
+  readonly id: string;
+  readonly kind: Kind;
+}

@@ -1,4 +1,5 @@
 import { Builtin, HTTPRoute, type KubeObject, type ResourceType } from '../../../kube/object.ts';
+import { currentOf, type Said } from '../said.ts';
 import type { PublicEndpoints, wayNames } from './public-spec.ts';
 
 /** One of the ways into a cluster: an object for each API. */
@@ -30,6 +31,8 @@ interface Behind {
   /** The Service inside. */
   readonly service: string;
   readonly port: number;
+  /** For a gateway, which may call by TLS: ports, each with its weight. */
+  readonly backends: readonly (readonly [number, number])[];
   readonly transfers: boolean;
   /** The Pods that answer. */
   readonly selector: Readonly<Record<string, string>>;
@@ -41,13 +44,16 @@ const byGateway: Way = {
   field: 'gateway',
   id: 'public-route',
   type: HTTPRoute,
-  spec: ({ hosts: hostnames, service: name, port, transfers }, { gateway }) => ({
+  spec: (
+    { hosts: hostnames, service: name, backends, transfers },
+    { gateway: { backendTLS: _, ...gateway } = { name: '' } },
+  ) => ({
     parentRefs: [{ group: HTTPRoute.group, kind: 'Gateway', ...gateway }],
     hostnames,
     rules: [
       {
         matches: [{ path: { type: 'PathPrefix', value: '/' } }],
-        backendRefs: [{ group: '', kind: 'Service', name, port, weight: 1 }],
+        backendRefs: backends.map(([port, weight]) => ({ group: '', kind: 'Service', name, port, weight })),
         // An image takes as long as it takes.
         ...(transfers ? { timeouts: { request: '0s' } } : {}),
       },
@@ -61,9 +67,7 @@ const byGateway: Way = {
     const said = parents
       .filter(({ parentRef: { name: of, namespace: at = live.metadata.namespace } }) => of === name && at === namespace)
       .flatMap(({ conditions = [] }) => conditions.filter(({ type }) => type === 'Accepted'));
-    const current = said.filter(
-      ({ observedGeneration = Infinity }) => observedGeneration >= (live.metadata.generation ?? 0),
-    );
+    const current = currentOf(live, said, 'Accepted');
     if (current.some(({ status }) => status === 'True')) return undefined;
     const [no] = current;
     const gateway = `Gateway/${name} in ${namespace}`;
@@ -149,12 +153,6 @@ interface RouteSpec {
 interface RouteStatus {
   readonly parents?: readonly {
     readonly parentRef: { readonly name: string; readonly namespace?: string };
-    readonly conditions?: readonly {
-      readonly type: string;
-      readonly status: string;
-      readonly reason: string;
-      readonly message: string;
-      readonly observedGeneration?: number;
-    }[];
+    readonly conditions?: readonly Said[];
   }[];
 }

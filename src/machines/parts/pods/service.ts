@@ -38,5 +38,12 @@ export function service<Spec>(part: {
         },
       },
     }),
+    judge: (_, { metadata: { name }, spec }) => {
+      // Otherwise only probes would tell, by a connection that is refused.
+      if ((spec as { ipFamilies?: readonly string[] } | undefined)?.ipFamilies?.[0] !== 'IPv6')
+        return { is: 'ready', settled: true, reason: 'Exists', message: `Service/${name} exists` };
+      const message = `Service/${name} has the address family IPv6, and the programs of this version listen on IPv4 alone`;
+      return { is: 'failed', settled: false, stalled: true, reason: 'IPv6Unsupported', message };
+    },
   });
 }

@@ -1,6 +1,9 @@
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { anAuthority, signedBy } from '../../../../test/support/certificates.ts';
 import { conditionOf, isReady, testCloud, type TestCloud } from '../../../../test/support/cloud.ts';
-import { Builtin } from '../../../kube/object.ts';
+import { install } from '../../../../test/support/install.ts';
+import type { Authority } from '../../../effects/certificate.ts';
+import { Builtin, Certificate } from '../../../kube/object.ts';
 import type { Secured } from '../spec.ts';
 
 const apis = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
@@ -70,4 +73,180 @@ it('a cloud goes with its authority, which its own services name', async () => {
   const isGone = () => cloud.cr('OpenStackControlPlane', 'c') === undefined;
   expect(await cloud.clock.until(isGone, 3_600_000), 'it is gone').toBe(true);
   expect(cloud.get(Builtin.Secret, 'c-authority')).toBeUndefined();
+});
+
+const day = 86_400_000;
+const secure = (tls: object) => cloud.apply('OpenStackControlPlane', 'c', { ...small, tls: { enabled: true, ...tls } });
+const ready = () => conditionOf(cloud.cr('OpenStackControlPlane', 'c'), 'Ready');
+const served = (key: string) => apis.map((kind) => textOf(`c-${kind.toLowerCase()}-internal-tls`, key));
+const pods = () =>
+  cloud.world.api.store
+    .list(Builtin.Pod, 'default')
+    .filter(({ metadata }) => metadata.ownerReferences?.[0]?.kind !== 'Job');
+
+async function until(holds: () => boolean): Promise<void> {
+  expect(await cloud.clock.until(holds, 3_600_000), ready()?.message).toBe(true);
+}
+
+async function says(text: string): Promise<void> {
+  const said = () => conditionOf(api('Keystone'), 'Ready')?.message ?? '';
+  await cloud.clock.until(() => said().includes(text), 600_000);
+  // It stays so, and whatever would follow from it has had its time.
+  await cloud.clock.advance(60_000);
+  expect(said()).toContain(text);
+}
+
+async function write(name: string, texts: Readonly<Record<string, string>>): Promise<void> {
+  const metadata = { namespace: 'default', name };
+  const data = Object.fromEntries(Object.entries(texts).map(([key, text]) => [key, btoa(text)]));
+  if (cloud.get(Builtin.Secret, name) !== undefined) await cloud.admin.mergePatch(Builtin.Secret, metadata, { data });
+  else await cloud.admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, data });
+}
+
+const pair = ({ certificate, key }: Authority) => ({ 'tls.crt': certificate, 'tls.key': key });
+
+/** Until this authority alone is left. A Pod has what its Secrets had as it was made: all the while each trusts all. */
+async function goesOverTo({ certificate }: Authority): Promise<void> {
+  const known = new Map<string | undefined, { pod: string; trusts: string; shows: string }>();
+  const distrust = new Set<string>();
+  await until(() => {
+    const running = pods().flatMap(({ metadata: { name, uid, deletionTimestamp } }) => {
+      const [, of, part = ''] = /^(c-(?:keystone|glance|placement|neutron|nova))-([a-z]+)/.exec(name) ?? [];
+      if (of === undefined || deletionTimestamp !== undefined) return [];
+      const shows = ['api', 'server', 'metadata'].includes(part) ? textOf(`${of}-internal-tls`, 'ca.crt') : '';
+      if (!known.has(uid)) known.set(uid, { pod: name, trusts: textOf(`${of}-config`, 'apis.crt'), shows });
+      return known.get(uid) ?? [];
+    });
+    for (const caller of running)
+      for (const { pod, shows } of running) if (!caller.trusts.includes(shows)) distrust.add(`${caller.pod} → ${pod}`);
+    return running.every(({ trusts }) => trusts === certificate) && ready()?.status === 'True';
+  });
+  expect([...distrust]).toEqual([]);
+  expect(served('ca.crt')).toEqual(apis.map(() => certificate));
+}
+
+describe('The authority of a Secret', () => {
+  it('is trusted by every Pod before it signs for any, and the old one until it signs for none', async () => {
+    await secure({});
+    await settled('Required');
+    const [first, second] = [anAuthority(), anAuthority()];
+    await write('mine', pair(first));
+    await secure({ caSecretName: 'mine' });
+    await goesOverTo(first);
+    await write('mine', pair(second));
+    await goesOverTo(second);
+    // The way back needs the authority that the spec names no more.
+    await cloud.apply('OpenStackControlPlane', 'c', small);
+    await settled('none');
+  });
+
+  it('is told to be unfit, and no Pod is touched for it', async () => {
+    const good = anAuthority();
+    await write('mine', pair(good));
+    await secure({ caSecretName: 'mine' });
+    await settled('Required');
+    const before = pods();
+    for (const [texts, why] of [
+      [{ 'tls.crt': 'soon' }, "the key 'tls.crt' holds no certificates in PEM"],
+      [{ ...pair(good), 'tls.key': anAuthority().key }, "the key 'tls.key' does not hold the private key"],
+      [signedBy(good, ['example.org']), "'CN=member' is no authority"],
+      [pair(anAuthority(Date.parse('2020-02-03'))), "the authority 'CN=authority' has ended at 2020-02-03T00:00:00Z"],
+    ] as const) {
+      await write('mine', texts);
+      await says(`Secret/mine, named in spec.tls.caSecretName: ${why}`);
+      expect(conditionOf(api('Keystone'), 'Available')?.status).toBe('True');
+    }
+    await write('mine', pair(good));
+    await settled('Required');
+    expect(pods()).toEqual(before);
+  });
+
+  it('is told to end before it does; one that has ended gives way to the next at once', async () => {
+    const end = cloud.clock.now() + day / 4;
+    await write('mine', pair(anAuthority(end)));
+    await secure({ caSecretName: 'mine' });
+    await settled('Required');
+    await cloud.clock.advance(end - cloud.clock.now() - 600_000);
+    expect(conditionOf(api('Nova'), 'CertificateExpiring')).toMatchObject({ status: 'True', reason: 'RenewalOverdue' });
+    expect(ready()?.status).toBe('True');
+    await cloud.clock.advance(610_000);
+    expect(conditionOf(api('Keystone'), 'Ready')).toMatchObject({ status: 'False', reason: 'CertificateExpired' });
+    expect(conditionOf(api('Keystone'), 'Available')?.status).toBe('False');
+    await write('mine', pair(anAuthority(end + 3650 * day)));
+    await settled('Required');
+    expect(conditionOf(api('Nova'), 'CertificateExpiring')).toMatchObject({ status: 'False', reason: 'Valid' });
+  });
+});
+
+describe('An issuer of cert-manager', () => {
+  const issuerRef = { name: 'site', kind: 'ClusterIssuer' };
+  const requests = () => cloud.world.api.store.list(Certificate, 'default');
+
+  /** As cert-manager answers all that it is asked for. */
+  async function issue(by: Authority, change = (texts: Record<string, string>) => texts): Promise<void> {
+    await until(() => requests().length === apis.length);
+    for (const { metadata, spec } of requests()) {
+      const { secretName, dnsNames } = spec as { secretName: string; dnsNames: string[] };
+      await write(secretName, change(signedBy(by, dnsNames, cloud.clock.now() + 90 * day)));
+      const status = { conditions: [{ type: 'Ready', status: 'True', observedGeneration: metadata.generation }] };
+      await cloud.admin.mergePatch(Certificate, metadata, { status }, { subresource: 'status' });
+    }
+  }
+
+  it('takes a cloud over once it answers well, renews for the APIs alone, and changes its authority', async () => {
+    await secure({});
+    await settled('Required');
+    const before = pods();
+    await secure({ issuerRef });
+    await says('the cluster does not know Certificate of cert-manager.io/v1');
+    await install(cloud, Certificate);
+    await says('Certificate/c-keystone-issued-tls waits for ClusterIssuer/site to sign it');
+    const [first, second] = [anAuthority(), anAuthority()];
+    await issue(first, () => signedBy(first, ['example.org']));
+    await says('it is for example.org, and not for c-keystone-api.default.svc');
+    await issue(first, (texts) => ({ ...texts, 'ca.crt': '' }));
+    await says("it is signed by 'CN=authority', who is not in the key 'ca.crt'; write in tls.caSecretName");
+    expect(pods()).toEqual(before);
+
+    await write('root', { 'ca.crt': first.certificate });
+    await secure({ issuerRef, caSecretName: 'root' });
+    await goesOverTo(first);
+
+    const old = pods().map(({ metadata }) => metadata.uid);
+    // Of the same name, and with another key.
+    await issue(second, (texts) => ({ ...texts, 'ca.crt': '' }));
+    await says("who is not in the key 'ca.crt' of Secret/root");
+    expect(pods().map(({ metadata }) => metadata.uid)).toEqual(old);
+
+    await issue(first);
+    await secure({ issuerRef });
+    await cloud.clock.advance(600_000);
+    expect(served('tls.crt')[0]).toBe(textOf('c-keystone-issued-tls', 'tls.crt'));
+    const replaced = pods().filter(({ metadata }) => !old.includes(metadata.uid));
+    expect(replaced.map(({ metadata }) => metadata.name.split('-').slice(1, 3).join(' ')).sort()).toEqual([
+      'glance api',
+      'keystone api',
+      'neutron server',
+      'nova api',
+      'nova metadata',
+      'placement api',
+    ]);
+
+    await issue(second);
+    await goesOverTo(second);
+  });
+
+  it('that never answers may be given up', async () => {
+    await install(cloud, Certificate);
+    await cloud.apply('OpenStackControlPlane', 'c', small);
+    await settled('none');
+    const before = pods();
+    await secure({ issuerRef });
+    await cloud.clock.advance(600_000);
+    expect(conditionOf(api('Keystone'), 'Ready')?.reason).toBe('CertificatePending');
+    await cloud.apply('OpenStackControlPlane', 'c', small);
+    await settled('none');
+    expect(requests()).toEqual([]);
+    expect(pods()).toEqual(before);
+  });
 });

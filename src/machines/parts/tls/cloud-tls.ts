@@ -1,52 +1,94 @@
 import { z } from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
+import { Certified } from '../../engine/certificates.ts';
 import type { Child } from '../../engine/child.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import type { Status } from '../../engine/status/stored.ts';
 import { generated } from '../data/secret.ts';
-import { objectName, tlsModes, type Secured } from '../spec.ts';
-import type { PublicEndpoints } from './public-spec.ts';
+import type { PublicEndpoints } from '../openstack/public-spec.ts';
+import { caSecretName, issuerRef, tlsModes, type Secured } from '../spec.ts';
+import type { CertificateStatus } from './api-certificate.ts';
+import { bundleOf, without } from './bundle.ts';
 
 /** TLS of all APIs of a cloud, which go from step to step together. */
 export const cloudTLS = z
   .strictObject({
     enabled: z.boolean().default(false).describe('Whether the APIs speak TLS.'),
-    caSecretName: objectName('a Secret in this namespace')
-      .optional()
-      .describe(
-        'A Secret of yours with the authority that signs their certificates (`tls.crt`, `tls.key`). Default: one is made for this cloud.',
-      ),
-    issuerRef: objectName('a cert-manager issuer').optional().describe('Who signs. Not in this version.'),
+    issuerRef,
+    caSecretName,
   })
   .prefault({})
-  .describe('TLS of the APIs. It may be asked for, and left out again, while the cloud runs.');
+  .describe(
+    'TLS of the APIs, by an authority that is made for this cloud unless another is named. All of it may be changed while the cloud runs.',
+  );
 
-interface Cloud {
+export interface Cloud {
   readonly tls: z.output<typeof cloudTLS>;
   readonly endpoints?: { readonly public?: PublicEndpoints | undefined } | undefined;
 }
 
 /** Signs the certificates of the APIs, where nobody has named another authority. */
 export const authority: Child<Cloud> = generated<Cloud>({
-  id: 'authority',
+  id: Certified.authority,
   keys: {
-    'tls.key': { make: 'signing key' },
+    'tls.key': { make: 'signing key', curve: 'P-256' },
     'tls.crt': { make: 'certificate', of: 'tls.key', as: 'authority' },
   },
-  unless: ({ tls }) => !tls.enabled || tls.caSecretName !== undefined,
+  unless: ({ tls }) => !tls.enabled || signerIn(tls) !== undefined,
 });
 
-/** What the API of this block is told, by how all of them are now. */
-export function securedBy(scope: Scope<Cloud>, id: string, made: (api: Api) => KubeObject | undefined): Secured {
-  const { tls, endpoints } = scope.cr.spec;
-  // Who leads users in calls the APIs without TLS, so they go on answering him.
-  const end = tls.enabled ? (endpoints?.public === undefined ? 'Required' : 'Preferred') : undefined;
+/**
+ * What the API of this block is told, by how all of them are now. `needsPlain`: whether somebody calls them without TLS
+ * whatever the catalog says.
+ */
+export function securedBy(
+  scope: Scope<Cloud>,
+  id: string,
+  made: (api: Api) => KubeObject | undefined,
+  needsPlain: () => boolean,
+): Secured {
+  const { tls } = scope.cr.spec;
   const apis = callers.flatMap((api) => {
     const live = made(api);
     return live === undefined ? [] : [[api, live] as const];
   });
+  const end = tls.enabled ? (needsPlain() ? 'Preferred' : 'Required') : undefined;
   const mode = nextMode(Object.fromEntries(apis), id, end);
-  return mode === undefined ? {} : { tls: { mode, caSecretName: tls.caSecretName ?? childName(scope, authority.id) } };
+  if (mode === undefined) return {};
+  const own = securedOf(made(id as Api)).tls;
+  // On the way back it keeps who has signed, though the spec may not name him any more.
+  const signer = signerIn(tls) ?? (tls.enabled ? undefined : signerIn(own ?? {}));
+  const trust = trustOf(
+    apis.map(([, live]) => live),
+    own?.caBundle,
+  );
+  return { tls: { mode, ...(signer ?? { caSecretName: childName(scope, authority.id) }), ...trust } };
+}
+
+type Signer = Pick<Cloud['tls'], 'issuerRef' | 'caSecretName'>;
+
+function signerIn({ issuerRef: issuer, caSecretName: secret }: Signer): Signer | undefined {
+  const named = secret === undefined ? undefined : { caSecretName: secret };
+  return issuer === undefined ? named : { issuerRef: issuer, ...named };
+}
+
+/**
+ * Another authority is trusted by all before it signs for any, and the old one until it signs for none; each step is taken
+ * when all are Ready with the one before. `before`: the caBundle that this API has.
+ *
+ *     caBundle      old    old    old, new    new
+ *     nextCABundle         new
+ */
+function trustOf(apis: readonly KubeObject[], before: string | undefined) {
+  const signing = bundleOf(...apis.map((api) => certificateOf(api)?.authority));
+  const coming = bundleOf(...apis.map((api) => certificateOf(api)?.nextAuthority));
+  const isTrusted = apis.every((api) => {
+    const { caBundle, nextCABundle } = securedOf(api).tls ?? {};
+    return isReadyNow(api) && without(coming, bundleOf(caBundle, nextCABundle)) === '';
+  });
+  const caBundle = bundleOf(signing, isTrusted ? coming : before);
+  const nextCABundle = without(coming, caBundle);
+  return { ...(caBundle === '' ? {} : { caBundle }), ...(nextCABundle === '' ? {} : { nextCABundle }) };
 }
 
 type Apis = Readonly<Record<string, KubeObject>>;
@@ -66,11 +108,14 @@ type Api = (typeof callers)[number];
  * end.
  */
 export function nextMode(apis: Apis, id: string, end: Mode): Mode {
-  const stepOf = (api: KubeObject): number => steps.indexOf((api['spec'] as Secured).tls?.mode);
+  const stepOf = (api: KubeObject): number => steps.indexOf(securedOf(api).tls?.mode);
   const now = Object.values(apis).map(stepOf);
   const [least, most, last] = [Math.min(...now), Math.max(...now), steps.indexOf(end)];
   const own = apis[id];
   if (own === undefined || now.length === 0) return now.length === 0 ? end : steps[last > least ? most : least];
+  // Who never got a certificate is never Ready with it, and nobody has been sent to that port.
+  const lacking = Object.values(apis).filter((api) => stepOf(api) > 0 && certificateOf(api) === undefined).length;
+  if (end === undefined && lacking >= (steps[most] === 'Optional' ? 1 : now.length)) return undefined;
   const isBegun = least !== most;
   if (!isBegun && !Object.values(apis).every(isReadyNow)) return steps[least];
   // Some may have gone on already.
@@ -82,7 +127,15 @@ export function nextMode(apis: Apis, id: string, end: Mode): Mode {
   return steps[!closes || isNext ? next : stepOf(own)];
 }
 
-function isReadyNow(api: KubeObject): boolean {
+export function securedOf(api: KubeObject | undefined): Secured {
+  return api?.['spec'] ?? {};
+}
+
+export function certificateOf(api: KubeObject | undefined): CertificateStatus['certificate'] {
+  return (api?.['status'] as CertificateStatus | undefined)?.certificate;
+}
+
+export function isReadyNow(api: KubeObject): boolean {
   const { observedGeneration, conditions = [] } = (api['status'] ?? {}) as Partial<Status>;
   const isReady = conditions.some((one) => one.type === 'Ready' && one.status === 'True');
   return isReady && observedGeneration === api.metadata.generation;

@@ -1,0 +1,137 @@
+import { z } from 'zod';
+import { Builtin } from '../../../kube/object.ts';
+import { Certified } from '../../engine/certificates.ts';
+import type { Child, Finding } from '../../engine/child.ts';
+import type { Told } from '../../engine/kind.ts';
+import { childName, type Scope } from '../../engine/scope.ts';
+import { generated } from '../data/secret.ts';
+import { optional } from '../optional.ts';
+import { without } from './bundle.ts';
+import { issued } from './issuer.ts';
+import { servedBy } from './served.ts';
+import { issuedId, offerFor, type End, type Offer } from './signer.ts';
+import type { Secured } from '../spec.ts';
+
+/**
+ * The certificate of an API. Pods read a Secret of ours, never that of whoever signs: what he offers is taken once it is
+ * fit, and its authority is trusted by all who call. Until then they go on with what they have.
+ *
+ *     authority of a Secret ─┐
+ *                            ├─► offer ── fit? trusted? ──► NAME-internal-tls ──► Pods
+ *     issuer of cert-manager ┘
+ *
+ * `suffixes`: of the Services that lead to the API.
+ */
+export function apiCertificate(...suffixes: readonly string[]): readonly Child<Secured>[] {
+  const names = (scope: Scope<Secured>): string[] =>
+    suffixes.map((suffix) => `${childName(scope, suffix)}.${scope.namespace}.svc`);
+  const request = issued(names);
+  const secret = generated<Secured>({
+    id: Certified.api,
+    keys: (_, scope) => offerFor(scope, names(scope)).keys,
+    isStale: (scope) => isToBeTaken(scope, offerFor(scope, names(scope))),
+  });
+  const look = (scope: Scope<Secured>): Finding => {
+    const { fault } = offerFor(scope, names(scope));
+    const isThere = scope.lookup.get(secret.type, { namespace: scope.namespace, name: secret.nameIn(scope) });
+    if (fault !== undefined && isThere === undefined) return { ...fault, is: 'blocked', settled: false };
+    const found = secret.look(scope);
+    if (found.is !== 'ready') return found;
+    return { ...found, ...ending(scope), ...(fault === undefined ? {} : { ...fault, is: 'blocked' }) };
+  };
+  return [
+    { ...request, look: (scope) => goesOn(scope, request.look(scope)) },
+    read('authority', ({ cr }) => cr.spec.tls?.caSecretName),
+    read('issued-secret', (scope) => scope.cr.spec.tls?.issuerRef && childName(scope, issuedId)),
+    optional({ ...secret, look }, ({ cr }) =>
+      cr.spec.tls === undefined ? { reason: 'NotNeeded', message: 'tls is not asked for' } : undefined,
+    ),
+  ];
+}
+
+function isToBeTaken(scope: Scope<Secured>, offer: Offer): boolean {
+  if (offer.fault !== undefined) return false;
+  const served = servedBy(scope);
+  if (offer.authority === served?.authority) return !offer.isTaken(served.certificate);
+  // Nobody is answered with one that has ended: there is nothing to wait for.
+  if (served === undefined || (served.end?.at ?? Infinity) <= scope.now) return true;
+  const { caBundle } = scope.cr.spec.tls ?? {};
+  return caBundle === undefined || without(offer.authority, caBundle) === '';
+}
+
+/** An API that has a certificate loses no step for what is wrong with its next one. */
+function goesOn(scope: Scope<Secured>, found: Finding): Finding {
+  return found.settled || servedBy(scope) === undefined ? found : { ...found, settled: true };
+}
+
+/** A Secret of somebody else, which is watched by name; what is wrong with it is said of the offer. */
+function read(id: string, nameOf: (scope: Scope<Secured>) => string | undefined): Child<Secured> {
+  return {
+    id,
+    type: Builtin.Secret,
+    verb: 'require',
+    holds: 'data',
+    nameIn: (scope) => nameOf(scope) ?? '',
+    foreign: (scope) => {
+      const name = nameOf(scope);
+      return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];
+    },
+    look: ({ kind, name }) => ({
+      is: 'ready',
+      settled: true,
+      reason: 'NotNeeded',
+      message: 'it is only read',
+      by: { kind, name },
+    }),
+  };
+}
+
+const day = 86_400_000;
+
+/** What its end adds to the finding of the Secret. */
+function ending(scope: Scope<Secured>): Partial<Finding> {
+  const end = servedBy(scope)?.end;
+  if (end === undefined) return {};
+  const { status, reason, message } = expiry(end, scope.now);
+  if (end.at <= scope.now) return { serves: false };
+  const wakeAt = Math.min(status === 'True' ? end.at : end.nearFrom, scope.now + day);
+  return { message, wakeAt, ...(status === 'True' ? { notes: [{ type: 'Warning', reason, message }] } : {}) };
+}
+
+/** `CertificateExpiring`, of an API whose certificate has an end. */
+export function certificateConditions(scope: Scope<Secured>): readonly Told[] {
+  const end = servedBy(scope)?.end;
+  return end === undefined ? [] : [expiry(end, scope.now)];
+}
+
+function expiry({ of, at, time, nearFrom }: End, now: number): Told {
+  const type = 'CertificateExpiring';
+  if (now < nearFrom) return { type, status: 'False', reason: 'Valid', message: `${of} is good until ${time}` };
+  if (now >= at) return { type, status: 'True', reason: 'CertificateExpired', message: `${of} has ended at ${time}` };
+  return { type, status: 'True', reason: 'RenewalOverdue', message: `${of} ends at ${time}, and is not renewed` };
+}
+
+export const certificateField = z
+  .object({
+    authority: z.string().max(16_384).describe('Whom its clients have to trust, in PEM.'),
+    nextAuthority: z.string().max(16_384).optional().describe('Who signs it once that is in tls.caBundle, in PEM.'),
+    notAfter: z.string().max(20).optional().describe('When it ends, or an authority above it.'),
+  })
+  .optional()
+  .describe('The certificate of the API.');
+
+export interface CertificateStatus {
+  readonly certificate?: z.output<typeof certificateField>;
+}
+
+export function certificateStatus(scope: Scope<Secured>): CertificateStatus {
+  const served = servedBy(scope);
+  if (served === undefined) return {};
+  const { certificate, authority, end } = served;
+  const offer = offerFor(
+    scope,
+    certificate.names.filter((name) => name.endsWith(`.${scope.namespace}.svc`)),
+  );
+  const next = offer.fault === undefined && offer.authority !== authority ? { nextAuthority: offer.authority } : {};
+  return { certificate: { authority, ...next, ...(end === undefined ? {} : { notAfter: end.time }) } };
+}

@@ -1,0 +1,162 @@
+import { Builtin } from '../../../kube/object.ts';
+import type { CertificateView } from '../../engine/certificates.ts';
+import type { Finding, Generators } from '../../engine/child.ts';
+import { childName, type Scope, type SecretView } from '../../engine/scope.ts';
+import { bundleOf } from './bundle.ts';
+import type { Secured } from '../spec.ts';
+
+/** The certificate that an API could have now, by whoever the spec names to sign it. */
+export interface Offer {
+  /** How the Secret that its Pods read is made. */
+  readonly keys: Generators;
+  /** Whom its clients have to trust, in PEM. */
+  readonly authority: string;
+  /** Whether this one is it. */
+  readonly isTaken: (served: CertificateView) => boolean;
+  /** Why it is none that an API could answer with. */
+  readonly fault: Fault | undefined;
+}
+
+export type Fault = Pick<Finding, 'reason' | 'message' | 'by' | 'stalled' | 'wakeAt'>;
+
+/** The id of what cert-manager is asked for, and of the Secret that it answers in. */
+export const issuedId = 'issued-tls';
+
+/** `names`: those of the DNS by which the API is called. */
+export function offerFor(scope: Scope<Secured>, names: readonly string[]): Offer {
+  return scope.cr.spec.tls?.issuerRef === undefined ? byAuthority(scope, names) : byIssuer(scope, names);
+}
+
+function byAuthority(scope: Scope<Secured>, names: readonly string[]): Offer {
+  const name = scope.cr.spec.tls?.caSecretName ?? '';
+  const secret = secretOf(scope, name);
+  const chain = secret?.certificates?.chain ?? [];
+  const authority = bundleOf(...chain.map(({ pem }) => pem));
+  const by = { name, resourceVersion: secret?.metadata.resourceVersion };
+  return {
+    keys: {
+      'tls.key': { make: 'signing key', curve: 'P-256' },
+      'tls.crt': { make: 'certificate', of: 'tls.key', as: 'member', names, by },
+      'ca.crt': { make: 'text', text: authority },
+    },
+    authority,
+    isTaken: ({ notAfter }) => notAfter === undefined,
+    fault: faultOf(scope, name, 'named in spec.tls.caSecretName', chain, cannotSign(chain)),
+  };
+}
+
+function cannotSign(chain: readonly CertificateView[]): string | undefined {
+  const [none, root] = [chain.find(({ isAuthority }) => !isAuthority), chain.at(-1)];
+  if (none !== undefined) return `'${none.subject}' is no authority: that takes CA:TRUE and the key usage keyCertSign`;
+  if (root?.issuer === root?.subject) return undefined;
+  return `'${root?.subject}' is signed by '${root?.issuer}', who is not there: add that certificate as 'ca.crt'`;
+}
+
+function byIssuer(scope: Scope<Secured>, names: readonly string[]): Offer {
+  const name = childName(scope, issuedId);
+  const secret = secretOf(scope, name);
+  const { caSecretName = name } = scope.cr.spec.tls ?? {};
+  const trusted = secretOf(scope, caSecretName)?.certificates?.authorities ?? [];
+  const chain = continued(secret?.certificates?.chain ?? [], caSecretName === name ? [] : trusted);
+  const authority = bundleOf(...trusted.map(({ pem }) => pem));
+  const of = { name, resourceVersion: secret?.metadata.resourceVersion };
+  const unfit = (): string | undefined => {
+    const has = chain[0]?.names ?? [];
+    const lacking = names.filter((one) => !has.includes(one));
+    if (lacking.length > 0) return `it is for ${has.join(', ') || 'no name'}, and not for ${lacking.join(', ')}`;
+    if (trusted.some(({ pem }) => pem === chain.at(-1)?.pem)) return cannotSign(chain.slice(1));
+    const signed = `it is signed by '${chain.at(-1)?.issuer}', who is not in the key 'ca.crt'`;
+    return caSecretName === name
+      ? `${signed}; write in tls.caSecretName a Secret that has it there`
+      : `${signed} of Secret/${caSecretName}`;
+  };
+  return {
+    keys: {
+      'tls.key': { make: 'copy', of, key: 'tls.key' },
+      'tls.crt': { make: 'copy', of, key: 'tls.crt' },
+      'ca.crt': { make: 'text', text: authority },
+    },
+    authority,
+    isTaken: ({ pem }) => pem === chain[0]?.pem,
+    fault: faultOf(scope, name, 'which cert-manager writes', chain, unfit()),
+  };
+}
+
+/** With those above it that lie in another Secret: an authority may get another key and keep its name. */
+function continued(chain: readonly CertificateView[], others: readonly CertificateView[]): readonly CertificateView[] {
+  const last = chain.at(-1);
+  if (last === undefined || last.issuer === last.subject) return chain;
+  const above = others.find(
+    ({ subject, subjectKeyID }) => subject === last.issuer && subjectKeyID === (last.authorityKeyID ?? subjectKeyID),
+  );
+  return above === undefined
+    ? chain
+    : continued(
+        [...chain, above],
+        others.filter((one) => one !== above),
+      );
+}
+
+/** What may be wrong with any Secret of a certificate and its key; `unfit` says what is with this one besides. */
+function faultOf(
+  scope: Scope<Secured>,
+  name: string,
+  whose: string,
+  chain: readonly CertificateView[],
+  unfit: string | undefined,
+): Fault | undefined {
+  const [by, at] = [{ kind: 'Secret', name }, `Secret/${name}, ${whose}`];
+  const secret = secretOf(scope, name);
+  if (secret === undefined) {
+    if (scope.lookup.isUnread(Builtin.Secret, { namespace: scope.namespace, name }))
+      return { reason: 'SecretUnread', message: `${at}, was not read yet, or may not be`, by };
+    return { reason: 'SecretNotFound', message: `${at}, does not exist`, by };
+  }
+  const invalid = (why: string): Fault => ({
+    reason: 'CertificateInvalid',
+    message: `${at}: ${why}`,
+    by,
+    stalled: true,
+  });
+  if (chain.length === 0) return invalid("the key 'tls.crt' holds no certificates in PEM, or more than 8 KiB of them");
+  if (secret.certificates?.hasKey !== true)
+    return invalid("the key 'tls.key' does not hold the private key of its first certificate");
+  const end = endOf(chain);
+  if (end !== undefined && end.at <= scope.now)
+    return { reason: 'CertificateExpired', message: `${at}: ${end.of} has ended at ${end.time}`, by, stalled: true };
+  if (unfit !== undefined) return invalid(unfit);
+  const wakeAt = Math.max(...chain.map(({ notBefore }) => notBefore));
+  if (wakeAt <= scope.now) return undefined;
+  const message = `${at}: it is not valid before ${new Date(wakeAt).toISOString()}`;
+  return { reason: 'CertificatePending', message, by, wakeAt: Math.min(wakeAt, scope.now + 60_000) };
+}
+
+/** Times are milliseconds since the epoch. */
+export interface End {
+  /** Which certificate, in words. */
+  readonly of: string;
+  readonly at: number;
+  /** The same by RFC 3339. */
+  readonly time: string;
+  /** From then on it should have been renewed: cert-manager begins with that when a third of its life is left. */
+  readonly nearFrom: number;
+}
+
+const month = 30 * 86_400_000;
+
+/** A certificate ends with the first of those that it is signed by; undefined: none of them has an end. */
+export function endOf(chain: readonly CertificateView[]): End | undefined {
+  const at = Math.min(...chain.map(({ notAfter = Infinity }) => notAfter));
+  const first = chain.find(({ notAfter }) => notAfter === at);
+  if (first === undefined) return undefined;
+  return {
+    of: first.isAuthority ? `the authority '${first.subject}'` : `the certificate for ${first.names[0] ?? 'no name'}`,
+    at,
+    time: `${new Date(at).toISOString().slice(0, 19)}Z`,
+    nearFrom: at - Math.min(month, Math.round((at - first.notBefore) / 6)),
+  };
+}
+
+export function secretOf<Spec>({ lookup, namespace }: Scope<Spec>, name: string): SecretView | undefined {
+  return lookup.get(Builtin.Secret, { namespace, name }) as SecretView | undefined;
+}

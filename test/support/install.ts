@@ -1,0 +1,26 @@
+import { Builtin, type ResourceType } from '../../src/kube/object.ts';
+import type { TestCloud } from './cloud.ts';
+
+/** As somebody installs Gateway API, or what else the sandbox lacks. */
+export async function install(cloud: TestCloud, { group, kind, plural, version }: ResourceType): Promise<void> {
+  const anything = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+  await cloud.admin.create(Builtin.CustomResourceDefinition, {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: `${plural}.${group}`, annotations: { 'api-approved.kubernetes.io': 'unapproved, for a test' } },
+    spec: {
+      group,
+      scope: 'Namespaced',
+      names: { kind, plural, singular: kind.toLowerCase(), listKind: `${kind}List` },
+      versions: [
+        {
+          name: version,
+          served: true,
+          storage: true,
+          subresources: { status: {} },
+          schema: { openAPIV3Schema: { type: 'object', properties: { spec: anything, status: anything } } },
+        },
+      ],
+    },
+  });
+}
