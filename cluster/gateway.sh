@@ -49,7 +49,7 @@ spec:
 END
   # By default it ends whoever sends for a minute, as images take.
   spawn gateway "$traefik" --providers.kubernetesgateway --entrypoints.https.address=$address:443 \
-    --entrypoints.https.transport.respondingtimeouts.readtimeout=0 --log.level=INFO
+    --entrypoints.https.transport.respondingtimeouts.readtimeout=0 --global.checknewversion=false --log.level=INFO
   taken() { kubectl get gateway public -n gateways -o jsonpath='{.status.conditions[?(@.type=="Programmed")].status}' | grep -qx True; }
   wait_for 60 "Gateway public" gateway taken
 } >&2
