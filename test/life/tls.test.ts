@@ -43,7 +43,7 @@ describe('TLS of the APIs', () => {
   it('turns nobody away while the APIs go over to it', () =>
     turn({ enabled: true, caSecretName: 'first' }, 'Required'));
 
-  it('has no token and no password on the network of Pods while a user makes an image, a network and a server', async () => {
+  it('has no password on the network of Pods, and no token but on the way to Memcached, while the cloud is used', async () => {
     const planted = `gAAAAA${'planted'.repeat(20)}`;
     const read = await captured(async () => {
       const ask = `exec 3<>/dev/tcp/${name}-nova-novncproxy/6080; printf 'GET / HTTP/1.0\\r\\nX-Auth-Token: ${planted}\\r\\n\\r\\n' >&3; read -r <&3`;
