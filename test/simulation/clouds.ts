@@ -116,6 +116,8 @@ const special: readonly Workload[] = [
   whole('networks', {
     // Who has not heard that the first network is gone tells Neutron of it once more, before the new one.
     isRestless: true,
+    // A late apply names the other network once more, and the finished Job is cleared away for it. None may run for it.
+    freeIfLate: /^deleted .*-ovn-sync$|-ovn-sync is missing at the end$/,
     before: async (stage) => {
       await stage.apply('OVNNetwork', 'shared');
       await risen(stage);

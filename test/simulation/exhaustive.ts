@@ -73,9 +73,10 @@ export async function strike(calm: Calm, { workload, pair, place, number, fault 
  * the one whose name is free by then. Its owner is gone, so that it is collected, and it drops only what is there.
  * And what a workload leaves free is as it may be.
  */
-export function excuses({ free }: Workload, { faults }: Report): (what: string) => boolean {
+export function excuses({ free, freeIfLate }: Workload, { faults }: Report): (what: string) => boolean {
   const isLate = faults.some((fault) => /^(late|very late|pause)/.test(fault));
-  return (what) => (isLate && what.endsWith('-db-drop')) || free?.test(what) === true;
+  return (what) =>
+    (isLate && (what.endsWith('-db-drop') || freeIfLate?.test(what) === true)) || free?.test(what) === true;
 }
 
 /** What replays it. */

@@ -60,6 +60,8 @@ export interface Workload {
   readonly loose?: RegExp;
   /** The same where even one fault may decide it. */
   readonly free?: RegExp;
+  /** The same, only in a run in which a write was late or its process stood still. */
+  readonly freeIfLate?: RegExp;
   /** How often the spec of something changed is up to who sees which change: generations are not compared. */
   readonly isRestless?: boolean;
   /** Of these some happen in bad weather, at any moment; the story has to come to the same end. */
