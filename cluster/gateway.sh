@@ -19,7 +19,7 @@ export KUBECONFIG=$dir/kubeconfigs/admin.kubeconfig
     ip -n $outside addr add 10.90.0.2/30 dev eth0; ip -n $outside link set eth0 up; ip -n $outside link set lo up
   fi
   mkdir -p /etc/netns/$outside "$dir/gateway"
-  names=$(for domain in "$@"; do for api in keystone glance placement neutron nova; do echo "$api.$domain"; done; done)
+  names=$(for domain in "$@"; do for api in keystone glance placement neutron nova novnc; do echo "$api.$domain"; done; done)
   printf '127.0.0.1 localhost\n%s %s\n' $address "${names//$'\n'/ }" >/etc/netns/$outside/hosts
   : >/etc/netns/$outside/resolv.conf
 

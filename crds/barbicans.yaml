@@ -297,6 +297,9 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: write a range of addresses, such as 10.0.0.0/24
+                leastPrivilege:
+                  description: "Pods log in to Keystone by an application credential, and to RabbitMQ as a user of their own; both are rotated without a pause. Default: by the password of their user, and as the administrator."
+                  type: boolean
                 database:
                   description: The database user of this service.
                   default: {}

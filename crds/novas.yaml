@@ -301,6 +301,9 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: write a range of addresses, such as 10.0.0.0/24
+                leastPrivilege:
+                  description: "Pods log in to Keystone by an application credential, and to RabbitMQ as a user of their own; both are rotated without a pause. Default: by the password of their user, and as the administrator."
+                  type: boolean
                 database:
                   description: The database user of this service.
                   default: {}
@@ -392,6 +395,13 @@ spec:
                   enum:
                     - local
                     - ceph
+                consoleEndpoint:
+                  description: "Where browsers reach the Service -novncproxy, by a proxy of yours. Default: servers have no console by VNC."
+                  type: string
+                  maxLength: 255
+                  x-kubernetes-validations:
+                    - rule: self.matches(r'^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$')
+                      message: write a URL without the version and without / at its end, such as https://glance.cloud.example.org
                 extraConfig:
                   default: []
                   description: Options set over those that the operator renders. Refused are credentials, what lets anybody in or has code run, and what is the operator’s to set.

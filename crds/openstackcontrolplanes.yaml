@@ -125,9 +125,9 @@ spec:
                       x-kubernetes-validations:
                         - rule: (has(self.gateway) || has(self.ingress) || has(self.service)) && !(has(self.gateway) && has(self.ingress)) && !(has(self.gateway) && has(self.service)) && !(has(self.ingress) && has(self.service))
                           message: "one way leads in: write one of gateway, ingress and service"
-                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'placement', 'neutron', 'nova'])"
-                          message: "hosts are those of keystone, glance, placement, neutron, nova: write one of these names"
-                        - rule: has(self.domains) || (has(self.service) && self.service.type == 'LoadBalancer') || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts))
+                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'placement', 'neutron', 'nova'] || name == 'novnc')"
+                          message: "hosts are those of keystone, glance, placement, neutron, nova, novnc: write one of these names"
+                        - rule: has(self.domains) || (has(self.service) && self.service.type == 'LoadBalancer') || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || 'novnc' in self.hosts))
                           message: "the APIs need names: write domains, or hosts for each of them"
                         - rule: "!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains"
                           message: "clients know the present domain: write the new one before it, and take the old one out when they have moved"
@@ -147,7 +147,7 @@ spec:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                 message: "write a name of the DNS: a-z, 0-9, - and ., such as cloud.example.org"
                         hosts:
-                          maxProperties: 5
+                          maxProperties: 6
                           description: Hosts of single APIs, by the name of the block, before those below domains.
                           type: object
                           additionalProperties:
@@ -171,6 +171,9 @@ spec:
                           type: integer
                           minimum: 1
                           maximum: 65535
+                        consoles:
+                          description: Servers have a console in the browser, at the host called novnc.
+                          type: boolean
                         gateway:
                           description: By HTTPRoutes of this Gateway.
                           type: object
@@ -317,6 +320,9 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: write a range of addresses, such as 10.0.0.0/24
+                leastPrivilege:
+                  description: "Pods log in to Keystone by an application credential, and to RabbitMQ as a user of their own; both are rotated without a pause. Default: by the password of their user, and as the administrator."
+                  type: boolean
                 mariadb:
                   default:
                     storage:

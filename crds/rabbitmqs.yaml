@@ -227,6 +227,9 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: write a range of addresses, such as 10.0.0.0/24
+                leastPrivilege:
+                  description: "Services may have users of their own: the management API answers by TLS on 15671, and to nothing else."
+                  type: boolean
                 deletionPolicy:
                   default: Retain
                   description: Whether data, passwords and keys stay when this resource is deleted (Retain) or go with it (Delete).
@@ -374,6 +377,10 @@ spec:
                 tls:
                   description: Whether clients are answered by TLS.
                   type: boolean
+                dataID:
+                  description: "With leastPrivilege: another one when a volume is, and users may be lost."
+                  type: string
+                  maxLength: 64
                 replicas:
                   type: integer
                   format: int32

@@ -2,6 +2,8 @@ import { z } from 'zod';
 import type { Files } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { childName, type Scope } from './engine/scope.ts';
+import { applicationCredential } from './parts/access/application-credential.ts';
+import { loggedIn, secretFor } from './parts/access/credential.ts';
 import { acceptedData, databaseFiles, databaseMade, databaseOf } from './parts/data/database.ts';
 import { databaseSecrets, generated } from './parts/data/secret.ts';
 import { configFiles } from './parts/data/config.ts';
@@ -58,6 +60,7 @@ export const barbican = defineKind(
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
           servicePassword<Spec>(),
+          secretFor(applicationCredential),
           generated<Spec>({
             id: 'kek',
             keys: { kek: { make: 'key', bytes: 32 } },
@@ -81,7 +84,10 @@ export const barbican = defineKind(
       Deployed: {
         about: 'The API runs and answers.',
         needs: ['database', 'cache', 'identity'],
-        apply: wsgiApi<Spec>({ name: 'barbican', image, user, port, files, mounts, answers: { up: '/healthcheck' } }),
+        apply: loggedIn<Spec>(
+          [applicationCredential],
+          wsgiApi<Spec>({ name: 'barbican', image, user, port, files, mounts, answers: { up: '/healthcheck' } }),
+        ),
       },
       Bootstrapped: catalogStep<Spec>(entry),
     },

@@ -2,6 +2,8 @@ import { z } from 'zod';
 import type { Files } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { childName, type Scope } from './engine/scope.ts';
+import { applicationCredential } from './parts/access/application-credential.ts';
+import { loggedIn, secretFor } from './parts/access/credential.ts';
 import { acceptedData, databaseFiles, databaseOf } from './parts/data/database.ts';
 import { databaseSecrets } from './parts/data/secret.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
@@ -101,6 +103,7 @@ export const glance = defineKind(
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
           servicePassword<Spec>(),
+          secretFor(applicationCredential),
           ...apiCertificate('api'),
           configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
         ],
@@ -110,38 +113,41 @@ export const glance = defineKind(
       Deployed: {
         about: 'The API runs with its volume and answers.',
         needs: ['database', 'cache', 'identity'],
-        apply: onSchema(schema, [
-          volume<Spec>({ id: 'images', component: 'api', storage: (cr) => cr.storage, keeps: 'images' }),
-          service<Spec>({ id: 'api-service', suffix: 'api', to: 'api', ports: ({ cr }) => portsOf(cr.spec, port) }),
-          deployment<Spec>({
-            id: 'api',
-            replicas: (cr) => cr.replicas,
-            image,
-            // Two Pods cannot have the volume at once.
-            strategy: 'Recreate',
-            config: (scope) =>
-              has(scope, 'has Glance under uwsgi')
-                ? sourceOf(scope, files, 'glance-api.conf', 'uwsgi.ini')
-                : sourceOf(scope, files, 'glance-api.conf'),
-            pod: (scope) => {
-              const server = has(scope, 'has Glance under uwsgi')
-                ? uwsgiProgram(scope, { directory: '/etc/glance', port, answers: { up: '/healthcheck' } })
-                : underEventlet(scope);
-              return directPod(scope, {
-                name: 'glance',
-                image: image(scope),
-                user,
-                ...server,
-                mounts: [
-                  ...mounts(scope),
-                  ...server.mounts,
-                  { at: '/var/lib/glance', claim: childName(scope, 'images') },
-                ],
-                placement: scope.cr.spec,
-              });
-            },
-          }),
-        ]),
+        apply: loggedIn<Spec>(
+          [applicationCredential],
+          onSchema(schema, [
+            volume<Spec>({ id: 'images', component: 'api', storage: (cr) => cr.storage, keeps: 'images' }),
+            service<Spec>({ id: 'api-service', suffix: 'api', to: 'api', ports: ({ cr }) => portsOf(cr.spec, port) }),
+            deployment<Spec>({
+              id: 'api',
+              replicas: (cr) => cr.replicas,
+              image,
+              // Two Pods cannot have the volume at once.
+              strategy: 'Recreate',
+              config: (scope) =>
+                has(scope, 'has Glance under uwsgi')
+                  ? sourceOf(scope, files, 'glance-api.conf', 'uwsgi.ini')
+                  : sourceOf(scope, files, 'glance-api.conf'),
+              pod: (scope) => {
+                const server = has(scope, 'has Glance under uwsgi')
+                  ? uwsgiProgram(scope, { directory: '/etc/glance', port, answers: { up: '/healthcheck' } })
+                  : underEventlet(scope);
+                return directPod(scope, {
+                  name: 'glance',
+                  image: image(scope),
+                  user,
+                  ...server,
+                  mounts: [
+                    ...mounts(scope),
+                    ...server.mounts,
+                    { at: '/var/lib/glance', claim: childName(scope, 'images') },
+                  ],
+                  placement: scope.cr.spec,
+                });
+              },
+            }),
+          ]),
+        ),
       },
       Bootstrapped: catalogStep<Spec>(entry),
     },

@@ -2,6 +2,9 @@ import { z } from 'zod';
 import type { Files } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { type Scope } from './engine/scope.ts';
+import { applicationCredential } from './parts/access/application-credential.ts';
+import { brokerUser, brokerUserRemoval } from './parts/access/broker-user.ts';
+import { loggedIn, secretFor, type Credential } from './parts/access/credential.ts';
 import type { Unknown } from './parts/applied.ts';
 import { databaseFiles, databaseOf } from './parts/data/database.ts';
 import { databaseSecrets, generated, password } from './parts/data/secret.ts';
@@ -35,6 +38,7 @@ import { service } from './parts/pods/service.ts';
 import { uwsgiFiles, uwsgiProgram } from './parts/pods/uwsgi.ts';
 import { deployment } from './parts/pods/workload.ts';
 import { databaseRules, hostName, ref, refusedUnless, serviceFields, serviceUses, text } from './parts/spec.ts';
+import { timeOutsFor } from './parts/time-outs.ts';
 
 const bridgeForm = /^[a-z]([-a-z0-9]*[a-z0-9])?$/;
 const bridgeInstead = 'write the name of a bridge: a letter, then a-z, 0-9 and -, at most 15, such as br-ex';
@@ -80,6 +84,8 @@ const entry: CatalogEntry<Spec> = {
   roles: ['admin', 'service'],
   url: endpoint,
 };
+
+const credentials: readonly Credential<Spec>[] = [applicationCredential, brokerUser('service')];
 
 const schema: Schema<Spec> = {
   image,
@@ -131,6 +137,7 @@ export const neutron = defineKind(
           ...databaseSecrets<Spec>(),
           messagingSecret<Spec>(),
           servicePassword<Spec>(),
+          ...credentials.map(secretFor),
           generated<Spec>({
             id: metadataSecretOf.id,
             keys: { [metadataSecretOf.key]: password(32) },
@@ -162,42 +169,49 @@ export const neutron = defineKind(
       Deployed: {
         about: 'The API answers, and its workers run.',
         needs: ['database', 'cache', 'identity', 'messaging', 'network'],
-        apply: onSchema(schema, [
-          service<Spec>({
-            id: 'server-service',
-            suffix: 'server',
-            to: 'server',
-            ports: ({ cr }) => portsOf(cr.spec, port),
-          }),
-          budget<Spec>({ of: 'server', replicas: (cr) => cr.replicas }),
-          deployment<Spec>({
-            id: 'server',
-            replicas: (cr) => cr.replicas,
-            image,
-            config: (scope) => sourceOf(scope, files, ...configNames, 'uwsgi.ini'),
-            pod: (scope) => {
-              const server = uwsgiProgram(scope, { directory: '/etc/neutron', port, answers: { up: '/healthcheck' } });
-              return directPod(scope, {
-                name: 'neutron',
-                image: image(scope),
-                user,
-                ...server,
-                env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },
-                mounts: [...mounts(scope), ...server.mounts],
-                requests: { memory: '256Mi' },
-                placement: scope.cr.spec,
-              });
-            },
-          }),
-          // Either would do its work twice if there were two of it.
-          worker('periodic-workers', 'neutron-periodic-workers', 3306),
-          worker('ovn-maintenance-worker', 'neutron-ovn-maintenance-worker', 6641, 6642),
-        ]),
+        apply: loggedIn(
+          credentials,
+          onSchema(schema, [
+            service<Spec>({
+              id: 'server-service',
+              suffix: 'server',
+              to: 'server',
+              ports: ({ cr }) => portsOf(cr.spec, port),
+            }),
+            budget<Spec>({ of: 'server', replicas: (cr) => cr.replicas }),
+            deployment<Spec>({
+              id: 'server',
+              replicas: (cr) => cr.replicas,
+              image,
+              config: (scope) => sourceOf(scope, files, ...configNames, 'uwsgi.ini'),
+              pod: (scope) => {
+                const server = uwsgiProgram(scope, {
+                  directory: '/etc/neutron',
+                  port,
+                  answers: { up: '/healthcheck' },
+                });
+                return directPod(scope, {
+                  name: 'neutron',
+                  image: image(scope),
+                  user,
+                  ...server,
+                  env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },
+                  mounts: [...mounts(scope), ...server.mounts],
+                  requests: { memory: '256Mi' },
+                  placement: scope.cr.spec,
+                });
+              },
+            }),
+            // Either would do its work twice if there were two of it.
+            worker('periodic-workers', 'neutron-periodic-workers', 3306),
+            worker('ovn-maintenance-worker', 'neutron-ovn-maintenance-worker', 6641, 6642),
+          ]),
+        ),
       },
       Bootstrapped: catalogStep<Spec>(entry),
       NodesReady: nodesStep([metadataAgent<Spec>({ files, unless: missingNetwork })], 'network'),
     },
-    cleanUp: cleanUpFor<Spec>(),
+    cleanUp: [brokerUserRemoval(), ...cleanUpFor<Spec>()],
     rebase: [acceptedNetworks, otherCatalog],
     conditions: certificateConditions,
     status: (scope) => apiStatusOf(scope, endpoint(scope)),
@@ -286,6 +300,7 @@ function files(scope: Scope<Spec>): Files {
       ovn: {
         ...ovnSection(networkOf(scope), 'nb', 'sb'),
         ovn_metadata_enabled: true,
+        ...timeOutsFor(scope, 'network'),
       },
     }),
     ...ovnFiles(networkOf(scope)),

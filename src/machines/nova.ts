@@ -4,6 +4,11 @@ import type { Child, Files } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { tlsPort } from './engine/reached.ts';
 import { childName, type Scope } from './engine/scope.ts';
+import { applicationCredential } from './parts/access/application-credential.ts';
+import { brokerUser, brokerUserRemoval } from './parts/access/broker-user.ts';
+import { granted, revoked, secretFor, type Credential } from './parts/access/credential.ts';
+import { consoleProxy, consoleSecret, consoleService, vncPort } from './parts/openstack/consoles.ts';
+import { novaRules, novaSpec as spec } from './parts/openstack/nova-spec.ts';
 import { acceptedData, onDatabase, trustedIdentity } from './parts/data/database.ts';
 import { dataKey } from './parts/data/schema.ts';
 import { upgradeCheckScript } from './parts/openstack/cell-scripts.ts';
@@ -17,9 +22,8 @@ import { apiColumn, apiStatus, apiStatusOf, serviceUrl } from './parts/openstack
 import { otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
 import { apiCertificate, certificateConditions } from './parts/tls/api-certificate.ts';
 import { portsOf } from './parts/tls/api-tls.ts';
-import { extraConfig } from './parts/openstack/extra-config.ts';
 import { missingIdentity, servicePassword } from './parts/openstack/identity.ts';
-import { messagingFields, messagingPorts, messagingSecret, messagingUse } from './parts/openstack/messaging.ts';
+import { messagingPorts, messagingSecret, messagingUse } from './parts/openstack/messaging.ts';
 import { conf, novaDatabases, novaFiles, ports, serverOf } from './parts/openstack/nova-files.ts';
 import { withChassis } from './parts/openstack/pretended-chassis.ts';
 import { catalogStep, cleanUpFor, databaseStep, schemaStep } from './parts/openstack/steps.ts';
@@ -27,7 +31,7 @@ import { optional } from './parts/optional.ts';
 import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { budget } from './parts/pods/budget.ts';
 import { job } from './parts/pods/job.ts';
-import { directPod, httpProbes, siblingImage, siblingRules, type Mount, type Program } from './parts/pods/pod-spec.ts';
+import { directPod, siblingImage, type Mount, type Program } from './parts/pods/pod-spec.ts';
 import { podsOf } from './parts/pods/pods.ts';
 import { bin, configMounts, connectedProbes } from './parts/pods/program.ts';
 import { service } from './parts/pods/service.ts';
@@ -35,37 +39,7 @@ import { has } from './parts/pods/template.ts';
 import { uwsgiProgram } from './parts/pods/uwsgi.ts';
 import { statefulSet } from './parts/pods/stateful-set.ts';
 import { deployment } from './parts/pods/workload.ts';
-import { databaseRules, ref, serviceFields, serviceUses, text } from './parts/spec.ts';
-
-const spec = z.strictObject({
-  ...serviceFields,
-  ...messagingFields,
-  placementRef: ref('Placement', 'placement'),
-  glanceRef: ref('Glance', 'glance'),
-  neutronRef: ref('Neutron', 'neutron'),
-  virtType: z
-    .enum(['kvm', 'qemu', 'fake'])
-    .default('kvm')
-    .describe('What servers run on; fake pretends, for trying a cloud out without a hypervisor.'),
-  cellName: text(
-    32,
-    /^[a-z]([-a-z0-9]*[a-z0-9])?$/,
-    'write the name of a cell: a letter, then a-z, 0-9 and -, such as cell1',
-  )
-    .default('cell1')
-    .describe('Name of the cell; it cannot be changed.'),
-  computeReplicas: z
-    .int()
-    .min(0)
-    .max(32)
-    .optional()
-    .describe('How many computes pretend, with virtType fake: 1 unless said. With others each labelled node is one.'),
-  ephemeralStorage: z
-    .enum(['local', 'ceph'])
-    .default('local')
-    .describe('Where disks of servers lie. This version knows local.'),
-  extraConfig: extraConfig(['nova.conf']),
-});
+import { serviceUses } from './parts/spec.ts';
 
 type Spec = z.output<typeof spec>;
 
@@ -132,6 +106,24 @@ const onNodes: Child<Spec> = computeNode<Spec>({ files, ports: messagingPorts })
 /** Those that are wanted of the two. */
 const computes: Child<Spec> = { ...compute, look: (scope) => (pretends(scope) ? compute : onNodes).look(scope) };
 
+const computing = [
+  optional(compute, (scope) => unlessPretends(scope, true)),
+  optional(onNodes, (scope) => unlessPretends(scope, false)),
+];
+
+const controlling = [
+  daemon('conductor'),
+  daemon('scheduler'),
+  api('api', ports.api),
+  api('metadata', ports.metadata),
+  control('novncproxy', (scope) => {
+    const proxy = consoleProxy(scope, conf);
+    return { ...proxy, mounts: [...mounts(scope), ...proxy.mounts] };
+  }),
+];
+
+const credentials: readonly Credential<Spec>[] = [applicationCredential, brokerUser('service', 'compute')];
+
 /** Nova: servers, and the computes that they run on. */
 export const nova = defineKind(
   {
@@ -145,27 +137,7 @@ export const nova = defineKind(
       computes: z.string().max(16).optional().describe('How many computes are ready to run servers, of how many.'),
     }),
     columns: [{ name: 'Computes', jsonPath: '.status.computes' }, apiColumn],
-    rules: [
-      ...databaseRules,
-      {
-        rule: 'self.cellName == oldSelf.cellName',
-        message: 'cellName cannot be changed, since its database bears it: write the name that it has',
-      },
-      {
-        rule: "self.cellName != 'cell0'",
-        message:
-          'cellName cell0 is the cell that Nova has for servers that never started: write another, such as cell1',
-      },
-      {
-        rule: "self.virtType == 'fake' || !has(self.computeReplicas)",
-        message: 'computeReplicas is for virtType fake: leave it out, and label the nodes that are to be computes',
-      },
-      {
-        rule: "self.ephemeralStorage == 'local'",
-        message: 'ephemeralStorage ceph is not done in this version: leave it out, or write local',
-      },
-      ...siblingRules('nova-api'),
-    ],
+    rules: novaRules,
   },
   {
     version: 1,
@@ -179,7 +151,7 @@ export const nova = defineKind(
       images: { kind: 'Glance', ref: (cr: Spec) => cr.glanceRef },
       network: { kind: 'Neutron', ref: (cr: Spec) => cr.neutronRef },
     },
-    reached: { anybody: [ports.api, tlsPort(ports.api), ports.vnc], nodes: [ports.metadata, tlsPort(ports.metadata)] },
+    reached: { anybody: [ports.api, tlsPort(ports.api), vncPort], nodes: [ports.metadata, tlsPort(ports.metadata)] },
     steps: {
       SecretsReady: {
         about: 'Passwords and the configuration exist.',
@@ -188,7 +160,9 @@ export const nova = defineKind(
           ...databaseSecrets<Spec>(),
           messagingSecret<Spec>(),
           servicePassword<Spec>(),
-          ...apiCertificate('api', 'metadata'),
+          ...credentials.map(secretFor),
+          consoleSecret,
+          ...apiCertificate('api', 'metadata', 'novncproxy'),
           configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
         ],
       },
@@ -221,18 +195,9 @@ export const nova = defineKind(
             to: 'metadata',
             ports: ({ cr }) => portsOf(cr.spec, ports.metadata),
           }),
-          service<Spec>({ id: 'vnc-service', suffix: 'novncproxy', to: 'novncproxy', ports: { vnc: ports.vnc } }),
+          consoleService,
           ...Object.keys(controls).map((of) => budget<Spec>({ of, replicas: (cr) => cr.replicas })),
-          daemon('conductor'),
-          daemon('scheduler'),
-          api('api', ports.api),
-          api('metadata', ports.metadata),
-          control('novncproxy', (scope) => ({
-            command: [bin('nova-novncproxy'), '--config-file', conf],
-            ports: { vnc: ports.vnc },
-            ...httpProbes(ports.vnc, '/vnc_lite.html'),
-            mounts: mounts(scope),
-          })),
+          ...granted(credentials, controlling),
         ],
       },
       Bootstrapped: catalogStep<Spec>(entry),
@@ -256,8 +221,7 @@ export const nova = defineKind(
             ports: { none: 8888 },
             headless: true,
           }),
-          optional(compute, (scope) => unlessPretends(scope, true)),
-          optional(onNodes, (scope) => unlessPretends(scope, false)),
+          ...computing,
           volumesOf<Spec>({
             id: 'compute-data',
             component: 'compute',
@@ -266,10 +230,11 @@ export const nova = defineKind(
             storage: () => ({ size: '1Gi' }),
           }),
           ...hostJobs<Spec>({ computes, wanted: hostsOf, there, isComplete, program: managing, url: endpoint }),
+          ...revoked(credentials, [...controlling, ...computing]),
         ],
       },
     },
-    cleanUp: cleanUpFor<Spec>(),
+    cleanUp: [brokerUserRemoval(), ...cleanUpFor<Spec>()],
     rebase: [acceptedData, otherCatalog],
     conditions: (scope) => [computesAvailable(scope), ...certificateConditions(scope)],
     status: (scope) => ({

@@ -11,11 +11,12 @@ import { memcached } from './memcached.ts';
 import { neutron } from './neutron.ts';
 import { nova } from './nova.ts';
 import { ovnNetwork } from './ovnnetwork.ts';
+import { leastPrivilege } from './parts/access/least-privilege.ts';
 import { backendChildren, needsPlain } from './parts/tls/backend-tls.ts';
 import { authority, cloudTLS, securedBy } from './parts/tls/cloud-tls.ts';
 import type { MessagingSpec } from './parts/openstack/messaging.ts';
-import { publicChildren, publicEndpointOf } from './parts/openstack/public-endpoints.ts';
-import { publicEndpoints, type PublicApi } from './parts/openstack/public-spec.ts';
+import { endpointsOf, publicChildren } from './parts/openstack/public-endpoints.ts';
+import { publicApis, publicEndpoints } from './parts/openstack/public-spec.ts';
 import { between, inTurn, type Held } from './parts/data/in-turn.ts';
 import { newRelease, releaseSaid, standardRelease, type Imaged } from './parts/data/releases.ts';
 import { blockOf, resource, ruled, standing, standingOf, type ResourcePart } from './parts/resource.ts';
@@ -34,7 +35,9 @@ const refs = [
   'neutronRef',
   'ovnRef',
   'publicEndpoint',
+  'consoleEndpoint',
   'networkPolicy',
+  'leastPrivilege',
   'tls',
 ];
 const decided: Readonly<Record<string, readonly string[]>> = {
@@ -46,7 +49,7 @@ const decided: Readonly<Record<string, readonly string[]>> = {
 
 /** Those with an API, by their block. */
 const services = { keystone, glance, placement, neutron, nova };
-const apis: readonly PublicApi[] = Object.entries(services).map(([id, kind]) => ({ id, kind }));
+const apis = publicApis(services);
 
 /** Fields that stored blocks have, and of which `availability` decides: no rule speaks of them here. */
 const ofClusters = ['galeraEnabled', 'clusterEnabled', 'enableRaftClustering'];
@@ -85,6 +88,7 @@ const spec = z.strictObject({
   networkPolicy: networkPolicy.describe(
     'Lets nobody into the Pods of a service who has no business there. Default: anybody of the cluster.',
   ),
+  leastPrivilege,
   mariadb: block(mariadb),
   rabbitmq: block(rabbitmq),
   memcached: block(memcached),
@@ -194,21 +198,22 @@ function part(
     spec: (scope) => {
       const own = scope.cr.spec[field];
       if (own === undefined) return undefined;
-      const { availability, deletionPolicy, networkPolicy } = scope.cr.spec;
+      const { availability, deletionPolicy, networkPolicy, leastPrivilege } = scope.cr.spec;
       const more = availability === 'HA' ? highlyAvailable[field]?.(own) : {};
-      const publicEndpoint = kind.plan.api === undefined ? undefined : publicEndpointOf(scope, { id, kind });
-      const reached = publicEndpoint === undefined ? {} : { publicEndpoint };
+      const least =
+        leastPrivilege === true && 'leastPrivilege' in kind.declaration.spec.shape ? { leastPrivilege } : {};
       const walled = networkPolicy === undefined ? {} : { networkPolicy };
       const madeApi = (api: keyof typeof services) => made(scope, services[api], api);
       const secured = kind.plan.api === undefined ? {} : securedBy(scope, id, madeApi, () => needsPlain(scope, apis));
       return {
         deletionPolicy,
         ...walled,
+        ...least,
         ...secured,
         ...releaseIn(scope, kind, id),
         ...own,
         ...more,
-        ...reached,
+        ...endpointsOf(scope, apis, id),
         ...adds(scope),
       };
     },

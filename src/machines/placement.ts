@@ -2,6 +2,8 @@ import { z } from 'zod';
 import type { Files } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { type Scope } from './engine/scope.ts';
+import { applicationCredential } from './parts/access/application-credential.ts';
+import { loggedIn, secretFor } from './parts/access/credential.ts';
 import { acceptedData, databaseFiles, databaseOf } from './parts/data/database.ts';
 import { databaseSecrets } from './parts/data/secret.ts';
 import { configFiles } from './parts/data/config.ts';
@@ -58,6 +60,7 @@ export const placement = defineKind(
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
           servicePassword<Spec>(),
+          secretFor(applicationCredential),
           ...apiCertificate('api'),
           configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
         ],
@@ -75,7 +78,10 @@ export const placement = defineKind(
       Deployed: {
         about: 'The API runs and answers.',
         needs: ['database', 'cache', 'identity'],
-        apply: wsgiApi<Spec>({ name: 'placement', image, user, port, files, mounts, answers: { up: '/' } }),
+        apply: loggedIn<Spec>(
+          [applicationCredential],
+          wsgiApi<Spec>({ name: 'placement', image, user, port, files, mounts, answers: { up: '/' } }),
+        ),
       },
       Bootstrapped: catalogStep<Spec>(entry),
     },

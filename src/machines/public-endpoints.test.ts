@@ -97,7 +97,7 @@ describe('Users come in by a Gateway', () => {
 });
 
 describe('A Gateway before APIs with TLS', () => {
-  const way = { domains: ['example.org'], gateway };
+  const way = { domains: ['example.org'], gateway, consoles: true };
   const tls = { tls: { enabled: true } };
   const modes = () => {
     const all = blocks.map(
@@ -155,6 +155,7 @@ describe('A Gateway before APIs with TLS', () => {
     expect(specOf(cloud.get(BackendTLSPolicy, 'c-neutron'))['validation']).toMatchObject({
       hostname: 'c-neutron-server.default.svc',
     });
+    expect(backends('c-novnc')).toMatchObject([{ name: 'c-nova-novncproxy', port: 13080 }]);
     const authority = cloud.get(Builtin.Secret, 'c-authority')?.['data'] as { 'tls.crt': string };
     expect(cloud.get(Builtin.ConfigMap, 'c-ca-bundle')?.['data']).toEqual({ 'ca.crt': atob(authority['tls.crt']) });
 
@@ -179,6 +180,19 @@ describe('Users come in without a Gateway', () => {
       tls: [{ hosts: ['id.example.org', 'keystone.example.org'], secretName: 'c-keystone-tls' }],
       rules: [{ host: 'id.example.org' }, { host: 'keystone.example.org' }],
     });
+  });
+
+  it('to consoles where they are asked for, which QEMU shows to the proxy alone', async () => {
+    const file = (name: string): string =>
+      atob((cloud.get(Builtin.Secret, 'c-nova-config')?.['data'] as Record<string, string> | undefined)?.[name] ?? '');
+    await write({ domains: ['example.org'], ingress: {}, consoles: true });
+    await until(() => isReady(cr()));
+    expect(file('nova-compute.conf')).toContain('novncproxy_base_url = https://novnc.example.org/vnc_lite.html\n');
+    expect(file('qemu.conf')).toContain('vnc_tls = 1\nvnc_tls_x509_verify = 1\n');
+    expect(file('nova.conf')).toContain('auth_schemes = vencrypt\n');
+    await write({ domains: ['example.org'], ingress: {} });
+    await until(() => isReady(cr()) && !names(Builtin.Ingress).includes('c-novnc'));
+    expect(file('nova-compute.conf')).not.toContain('server_listen');
   });
 
   it('by a port of every node for each API', async () => {

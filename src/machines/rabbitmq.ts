@@ -12,6 +12,7 @@ import {
   brokerSecrets,
   isBrokerCluster,
 } from './parts/data/broker-cluster.ts';
+import { hasLeastPrivilege, leastPrivilege } from './parts/access/least-privilege.ts';
 import { unlessOfCluster } from './parts/data/copies.ts';
 import { neverOlder } from './parts/data/never-older.ts';
 import { roomAt } from './parts/data/room.ts';
@@ -26,7 +27,7 @@ import {
   tlsStatus,
 } from './parts/data/encryption.ts';
 import { volumeOf, volumesOf } from './parts/data/volume.ts';
-import { credentialsOf, amqpPort, amqpsPort } from './parts/openstack/messaging.ts';
+import { credentialsOf, amqpPort, amqpsPort, managementPort } from './parts/openstack/messaging.ts';
 import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { apart, directPod, imageFor, type Program } from './parts/pods/pod-spec.ts';
 import { service } from './parts/pods/service.ts';
@@ -59,6 +60,9 @@ const spec = z.strictObject({
     .describe('A cluster of brokers: of 3 any one may be lost. It stays one; one broker is `replicas: 1`.'),
   spread,
   networkPolicy,
+  leastPrivilege: leastPrivilege.describe(
+    'Services may have users of their own: the management API answers by TLS on 15671, and to nothing else.',
+  ),
   deletionPolicy,
 });
 
@@ -82,14 +86,21 @@ export const rabbitmq = defineKind(
     plural: 'rabbitmqs',
     about: 'The message broker of a cloud.',
     spec,
-    status: z.object({ tls: tlsField }),
+    status: z.object({
+      tls: tlsField,
+      dataID: z
+        .string()
+        .max(64)
+        .optional()
+        .describe('With leastPrivilege: another one when a volume is, and users may be lost.'),
+    }),
     rules: [...releaseRules, ...clusterRules('clusterEnabled', 'a cluster of brokers'), ...storageRules],
   },
   {
     version: 1,
     scales: 'server',
     recordOn: 'credentials',
-    reached: { users: [amqpPort, amqpsPort], nodes: [amqpPort, amqpsPort] },
+    reached: { users: [amqpPort, amqpsPort, managementPort], nodes: [amqpPort, amqpsPort] },
     steps: {
       SecretsReady: {
         about: 'User, password, cookie and the configuration exist.',
@@ -117,14 +128,7 @@ export const rabbitmq = defineKind(
             id: 'service',
             suffix: '',
             to: 'server',
-            ports: {
-              amqp: amqpPort,
-              amqps: amqpsPort,
-              management: 15672,
-              prometheus: 15692,
-              distribution: 25672,
-              epmd: 4369,
-            },
+            ports: { amqp: amqpPort, amqps: amqpsPort, prometheus: 15692 },
             headless: true,
           }),
           neverOlder(
@@ -152,7 +156,11 @@ export const rabbitmq = defineKind(
                     // The wrapper on the PATH sends what the broker says to a file.
                     command: ['/usr/lib/rabbitmq/bin/rabbitmq-server'],
                     env: environment(scope),
-                    ports: { amqp: amqpPort, management: 15672, prometheus: 15692 },
+                    ports: {
+                      amqp: amqpPort,
+                      management: hasLeastPrivilege(scope.cr.spec) ? managementPort : 15672,
+                      prometheus: 15692,
+                    },
                     mounts: [
                       { at: '/etc/rabbitmq', secret: childName(scope, 'config') },
                       { at: '/var/lib/rabbitmq', volume: 'data' },
@@ -185,7 +193,7 @@ export const rabbitmq = defineKind(
         ],
       },
     },
-    status: tlsStatus,
+    status: (scope) => ({ ...tlsStatus(scope), ...dataOf(scope) }),
   },
 );
 
@@ -238,6 +246,18 @@ const encrypted = [
   'ssl_options.versions.1 = tlsv1.3',
 ];
 
+/** With a port for TLS it has no other. */
+const managed = encrypted.map((line) =>
+  line.startsWith('listeners')
+    ? `management.ssl.port = ${managementPort}`
+    : line.replace('ssl_options', 'management.ssl'),
+);
+
+function dataOf({ cr, record }: Scope<Spec>): { dataID?: string } {
+  const claims = new Set(Object.values(record.volumes).map((uid) => uid.slice(-8)));
+  return hasLeastPrivilege(cr.spec) && claims.size > 0 ? { dataID: [...claims].toSorted().join('-') } : {};
+}
+
 function files(scope: Scope<Spec>): Files {
   const secret = credentialsOf(scope.name);
   return {
@@ -250,6 +270,7 @@ function files(scope: Scope<Spec>): Files {
         'log.file = false',
         'vm_memory_high_watermark.relative = 0.4',
         ...(hasCertificate(scope) ? encrypted : []),
+        ...(hasCertificate(scope) && hasLeastPrivilege(scope.cr.spec) ? managed : []),
         '',
       ].join('\n'),
     ],

@@ -1,5 +1,7 @@
 import { execFileSync } from 'node:child_process';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { allowPrivileged, condition, installOperator, makeNamespace, runsOnNodes } from '../node/cloud.ts';
 import { dump } from '../node/dump.ts';
 import { apply, kubectl, list, until, within } from '../node/kubectl.ts';
@@ -8,10 +10,16 @@ import { ask } from '../node/openstack.ts';
 const cloud = 'guest';
 const name = 'cloud';
 const controlPlane = `openstackcontrolplane/${name}`;
+const domain = 'guest.example.org';
+const endpoints = { public: { domains: [domain], gateway: { name: 'public', namespace: 'gateways' }, consoles: true } };
 const onNodes = ['ovn-ovs', 'ovn-controller', 'neutron-metadata-agent', 'nova-compute'];
 
 /** One story on one real node: each test begins where the one before it ended. */
 describe('A cloud with a real hypervisor', () => {
+  let gatewayAuthority: string;
+  beforeAll(() => {
+    gatewayAuthority = execFileSync('bash', ['cluster/gateway.sh', domain], { encoding: 'utf8' }).trim();
+  });
   beforeEach(({ onTestFailed }) => {
     onTestFailed(async () => console.log(await dump([cloud])), 120_000);
   });
@@ -26,7 +34,7 @@ describe('A cloud with a real hypervisor', () => {
       apiVersion: 'openstack.k8s.io/v1alpha1',
       kind: 'OpenStackControlPlane',
       metadata: { name, namespace: cloud },
-      spec: { ovnNetwork: {}, nova: { virtType: 'qemu' } },
+      spec: { ovnNetwork: {}, nova: { virtType: 'qemu' }, endpoints, tls: { enabled: true }, leastPrivilege: true },
     });
     await condition(cloud, controlPlane, 'Ready', 540);
     for (const part of onNodes) await runsOnNodes(cloud, `${name}-${part}`);
@@ -64,6 +72,25 @@ describe('A cloud with a real hypervisor', () => {
     expect(console).toMatch(/^GUEST hostname one\.novalocal\r?$/m);
   });
 
+  it('shows its screen to who comes from outside with a token, and to nobody without', async () => {
+    const url = (await lines('openstack console url show one -f value -c url')).at(-1) ?? '';
+    expect(new URL(url).origin).toBe(`https://novnc.${domain}`);
+    const env = { ...process.env, NODE_EXTRA_CA_CERTS: gatewayAuthority };
+    const outside = ['netns', 'exec', 'oso-outside', process.execPath, 'test/guest/screen.ts'];
+    const open = (input: string) => execFileSync('ip', outside, { input, env, encoding: 'utf8', stdio: 'pipe' });
+    expect(open(url)).toMatch(/^\d+x\d+ QEMU \(instance-\w+\)\n$/);
+    expect(() => open(`${url}0`)).toThrow('the console was closed');
+  });
+
+  it('has a QEMU that offers nothing but VeNCrypt on the network of its node', async () => {
+    const node = await kubectl(['get', 'nodes', '-o', 'jsonpath={.items[0].status.addresses[0].address}']);
+    const socket = connect(5900, node);
+    socket.write((await once(socket, 'data'))[0] as Buffer);
+    const [offered] = (await once(socket, 'data')) as Buffer[];
+    socket.destroy();
+    expect(offered).toEqual(Buffer.of(1, 19));
+  });
+
   it('is told by Neutron that the port is there', async () => {
     const said = await kubectl(['logs', '-n', cloud, `deployment/${name}-nova-api`]);
     expect(said).toMatch(/POST \/v2\.1\/os-server-external-events.*HTTP\/1\.1 200/);
@@ -96,7 +123,7 @@ describe('A cloud with a real hypervisor', () => {
 /** What the script writes, line by line, in the image that has the files of a server; it has to end well. */
 async function lines(script: string): Promise<string[]> {
   const image = 'quay.io/openstack.kolla/nova-libvirt:2026.1-ubuntu-noble';
-  const { ok, text } = await ask(cloud, script, { keystone: `${name}-keystone`, image });
+  const { ok, text } = await ask(cloud, script, { keystone: `${name}-keystone`, image, tls: { mode: 'Required' } });
   expect({ ok, text }).toMatchObject({ ok: true });
   return text.trim().split('\n');
 }

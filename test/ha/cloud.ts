@@ -3,9 +3,18 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { installOperator, makeNamespace } from '../node/cloud.ts';
-import { kubectl } from '../node/kubectl.ts';
-import { kept, makeImage, readyAgain, sql, standing } from '../node/life.ts';
-import { answering, outages, replies, startRequests, type Asked, type Outage } from '../node/requests.ts';
+import { kubectl, until } from '../node/kubectl.ts';
+import { changed, kept, makeImage, readyAgain, sql, standing } from '../node/life.ts';
+import {
+  asked,
+  written,
+  outages,
+  replies,
+  startRequests,
+  stopRequests,
+  type Asked,
+  type Outage,
+} from '../node/requests.ts';
 import { applyControlPlane, cloud, name } from '../node/whole-cloud.ts';
 
 /**
@@ -20,16 +29,23 @@ export const single: readonly Asked[] = ['glance', 'image bytes'];
 const lostCall = 90;
 export const rows: string[] = [];
 
-export async function bringUp(): Promise<void> {
+/** `patience`: how many seconds an answer may take. */
+export async function bringUp(patience: number): Promise<void> {
   join(...nodes);
   await kubectl(['cordon', 'node1']);
   await installOperator();
   await makeNamespace(cloud);
   const start = Date.now();
-  await applyControlPlane({ availability: 'HA', ovnNetwork: {}, nova: { virtType: 'fake' } });
+  await applyControlPlane({
+    availability: 'HA',
+    leastPrivilege: true,
+    ovnNetwork: {},
+    nova: { virtType: 'fake', computeReplicas: 2 },
+  });
   tell(`all is Ready ${seconds(start, await readyAgain(600))} s after it was applied`);
   await makeImage();
-  await startRequests(cloud, `${name}-keystone`, { nodeName: 'node1', writes: true, patience: 10 });
+  await stopRequests(cloud);
+  await startRequests(cloud, `${name}-keystone`, { nodeName: 'node1', writes: true, patience });
 }
 
 /** Starts nodes that are off; with `--off` first: their power fails. */
@@ -51,7 +67,10 @@ export interface Loss {
  */
 export async function lose(bound: number, losses: readonly Loss[]): Promise<readonly Asked[]> {
   const before = await standing();
+  const lasting: string[] = [];
+  const failing = new Set<Asked>();
   const times: { what: string; start: number; ready: number }[] = [];
+  const first = Date.now();
   for (const { what, begin, seconds: long = 0, end } of losses) {
     const start = Date.now();
     await begin();
@@ -59,13 +78,10 @@ export async function lose(bound: number, losses: readonly Loss[]): Promise<read
     await end?.();
     const ready = await readyAgain(600);
     times.push({ what, start, ready });
-    console.log(`  ${what}: Ready again after ${seconds(start, ready)} s`);
+    console.log(`  ${what}: ${seconds(start, ready)} s; so far: ${inWords(outages(await replies(cloud, start)))}`);
   }
-  const [first] = times;
-  await answering(cloud, times.at(-1)?.ready ?? 0, 60);
-  const said = await replies(cloud, first?.start ?? 0);
-  const lasting: string[] = [];
-  const failing = new Set<Asked>();
+  await recovered(times.at(-1)?.ready ?? 0);
+  const said = await replies(cloud, first);
   for (const [index, { what, start, ready }] of times.entries()) {
     const found = outages(said, start, times[index + 1]?.start);
     for (const [service, { longest }] of found) {
@@ -75,10 +91,20 @@ export async function lose(bound: number, losses: readonly Loss[]): Promise<read
     }
     tell(`${what}: Ready again after ${seconds(start, ready)} s; ${inWords(found) || 'no request failed'}`);
   }
-  expect(lasting).toEqual([]);
-  expect((await standing()).jobs).toEqual(before.jobs);
+  expect.soft(lasting).toEqual([]);
+  // A broker with another volume is told its users again.
+  expect(changed(before.jobs, (await standing()).jobs).filter((job) => !job.includes('-broker-user-'))).toEqual([]);
   for (const member of [0, 1, 2]) expect(await sql(kept, member), `member ${member}`).toBe(before.data);
   return [...failing];
+}
+
+/** Until all that is asked and written has gone well once more. */
+export async function recovered(since: number): Promise<void> {
+  const isSo = async (): Promise<boolean> => {
+    const last = new Map((await replies(cloud, since)).map(({ service, ok }) => [service, ok]));
+    return [...asked, ...written].every((service) => last.get(service));
+  };
+  await until('every request to go well', 60, isSo, 2000);
 }
 
 /** By SIGKILL, whichever node it is on: all of them are on this machine. */

@@ -3,18 +3,18 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import type { KubeObject } from '../../src/kube/object.ts';
 import { leader, operatorNamespace } from '../node/cloud.ts';
 import { dump } from '../node/dump.ts';
-import { get, kubectl, list, within } from '../node/kubectl.ts';
+import { get, kubectl, list, until, within } from '../node/kubectl.ts';
 import { crashPod, kept, podsOf, readyAgain, sql, standing } from '../node/life.ts';
-import { answering } from '../node/requests.ts';
+import { stopRequests } from '../node/requests.ts';
 import { cloud, name } from '../node/whole-cloud.ts';
-import { bringUp, endProcesses, join, lose, nodes, rows, seconds, single, tell } from './cloud.ts';
+import { bringUp, endProcesses, join, lose, nodes, recovered, rows, seconds, single, tell } from './cloud.ts';
 
-/** How long nobody may be answered when a node is lost: Kubernetes takes 40 s to notice, and its Pods are asked until then. */
+/** How long nobody may be answered when a node is lost: Kubernetes takes up to 50 s to notice, and its Pods are asked until then. */
 const lostNode = 60;
 const lostProcess = 10;
 const clusters = ['mariadb', 'rabbitmq', 'ovn-nb-db', 'ovn-sb-db'].map((of) => `${name}-${of}`);
 
-beforeAll(bringUp);
+beforeAll(() => bringUp(lostProcess));
 afterAll(async () => {
   console.log(rows.join('\n'));
   if (process.env['KEEP_NODE'] !== undefined) return;
@@ -60,6 +60,8 @@ it('gives each member that has lost its volume another one, with all that is to 
     members.map((member) => ({
       what: `volume of ${member} lost`,
       begin: async () => {
+        // Blanks the volumes that were given up before.
+        if (member.endsWith('-0')) join(...nodes);
         await kubectl(['delete', '-n', cloud, `pvc/data-${member}`, '--wait=false']);
         await kubectl(['delete', '-n', cloud, `pod/${member}`, within(60)]);
       },
@@ -92,7 +94,8 @@ it('goes on when two nodes that see each other do not reach the API server', asy
       execFileSync('iptables', [change, 'INPUT', '-s', from, '-j', 'DROP']);
   };
   const what = 'node2 and node3 do not reach the API server';
-  await lose(lostNode, [{ what, seconds: 120, begin: wall('-I'), end: wall('-D') }]);
+  // Kubernetes takes their Pods out of every Service: an API that has none on the third node is away until they are heard.
+  await lose(120, [{ what, seconds: 120, begin: wall('-I'), end: wall('-D') }]);
 });
 
 it('answers every request while each node is drained', async () => {
@@ -113,9 +116,26 @@ it('comes back by itself after all of them had no power at once', async () => {
   join(...nodes);
   const ready = await readyAgain(900);
   tell(`no node had power: Ready again after ${seconds(start, ready)} s`);
-  await answering(cloud, ready, 60);
+  await recovered(ready);
   expect(await standing()).toEqual(before);
   for (const member of [1, 2]) expect(await sql(kept, member), `member ${member}`).toBe(before.data);
+});
+
+it('has on each member the same of all that was written meanwhile', async () => {
+  await stopRequests(cloud);
+  const tables = [
+    'neutron__neutron.networks',
+    'neutron__neutron.standardattributes',
+    'nova__nova.instances',
+    'nova__nova_api.instance_mappings',
+  ];
+  const ask = `CHECKSUM TABLE ${tables.map((table) => `${name}_${table}`).join(', ')}`;
+  // The last server may still be on its way.
+  const sums = await until('equal checksums', 30, async () => {
+    const all = await Promise.all([0, 1, 2].map((member) => sql(ask, member)));
+    return new Set(all).size === 1 && all[0];
+  });
+  expect(sums).not.toMatch(/NULL|\t0$/m);
 });
 
 function nodeOf(pod: KubeObject | undefined): string {

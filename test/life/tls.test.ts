@@ -12,6 +12,7 @@ import { disturb, table, type Disturbance } from '../node/life.ts';
 import { cloud, name, verified, verify } from '../node/whole-cloud.ts';
 import { captured } from './capture.ts';
 import { bringUp, patch } from './cloud.ts';
+import { expected, tried } from './ports.ts';
 
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 /** Glance has one volume, and so one Pod, which is replaced. */
@@ -43,10 +44,14 @@ describe('TLS of the APIs', () => {
   it('turns nobody away while the APIs go over to it', () =>
     turn({ enabled: true, caSecretName: 'first' }, 'Required'));
 
+  it('has clients that take no wrong certificate, as far as their libraries look', async () => {
+    expect(await tried('first')).toEqual(expected);
+  });
+
   it('has no password on the network of Pods, and no token but on the way to Memcached, while the cloud is used', async () => {
     const planted = `gAAAAA${'planted'.repeat(20)}`;
     const read = await captured(async () => {
-      const ask = `exec 3<>/dev/tcp/${name}-nova-novncproxy/6080; printf 'GET / HTTP/1.0\\r\\nX-Auth-Token: ${planted}\\r\\n\\r\\n' >&3; read -r <&3`;
+      const ask = `exec 3<>/dev/tcp/${name}-nova-novncproxy/6080; printf 'GET / HTTP/1.0\\r\\nX-Auth-Token: ${planted}\\r\\n\\r\\n' >&3; read -r <&3 || true`;
       await kubectl(['exec', '-n', cloud, `deployment/${name}-placement-api`, '--', 'bash', '-c', ask]);
       expect(await verify()).toEqual(verified);
     }, ['not port 11211', 'port 11211']);

@@ -185,7 +185,7 @@ export async function readyAgain(seconds: number): Promise<number> {
         since = open.length === 0 ? (since ?? looked) : undefined;
         return since !== undefined && looked - since >= 3000 && since;
       },
-      1000,
+      1500,
     );
   } catch (error) {
     throw new Error(`not done: ${open.join(', ')}`, { cause: error });

@@ -17,6 +17,8 @@ interface As {
   readonly keystone?: string;
   /** The image it runs in; that of Keystone unless said. */
   readonly image?: string;
+  /** Where Keystone is called by TLS. */
+  readonly tls?: { readonly mode: 'Required' };
 }
 
 /**
@@ -60,14 +62,14 @@ export function client(
   namespace: string,
   name: string,
   command: readonly string[],
-  { password, keystone = 'keystone', image = keystoneImage }: As,
+  { password, keystone = 'keystone', image = keystoneImage, tls }: As,
 ): KubeObject {
   return {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: { name, namespace, labels: { test: 'openstack-client' } },
     spec: adminPod(
-      { keystone, namespace, password: password ?? { secret: `${keystone}-admin-password`, key: 'password' } },
+      { keystone, namespace, tls, password: password ?? { secret: `${keystone}-admin-password`, key: 'password' } },
       { name: 'openstack', image, command: [...command], env: { OS_IDENTITY_API_VERSION: '3' } },
     ),
   };

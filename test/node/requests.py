@@ -148,7 +148,8 @@ def again_and_again(service, every, ask):
         line["took"] = time.time() - at
         with said:
             print(json.dumps(line), flush=True)
-        time.sleep(max(every - line["took"], line["took"]))  # a slow cloud is asked less often
+        # A slow cloud is asked less often; one that fails at once, to see when that ends.
+        time.sleep(max(every - line["took"], line["took"]) if line["ok"] else 0.5)
 
 
 make_user()
@@ -174,7 +175,8 @@ asked = [
 if "writes" in sys.argv:
     flavor = {"id": NAME, "name": NAME, "vcpus": 1, "ram": 64, "disk": 0}
     call("POST", session["urls"]["compute"] + "/flavors", [200, 409], session["token"], json={"flavor": flavor})
-    asked += [("network", 1, network), ("server", 5, server)]
+    # Less often: writes cost, and the processors that it takes are those of the cloud.
+    asked = [(service, every * 3, ask) for service, every, ask in asked] + [("network", 4, network), ("server", 12, server)]
 threads = [threading.Thread(target=again_and_again, args=each, daemon=True) for each in asked]
 for thread in threads:
     thread.start()

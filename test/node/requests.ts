@@ -25,7 +25,7 @@ export interface Outage {
   /** When the last request that failed was begun. */
   readonly last: number;
   readonly failed: number;
-  /** The longest time from a request that failed to the next good answer. */
+  /** The longest run of failures, from the first request to the end of the last; not the pause until it asked again. */
   readonly longest: number;
   readonly errors: readonly string[];
 }
@@ -120,8 +120,9 @@ export function outages(said: readonly Reply[], from = 0, to = Infinity): Map<As
       failed: failed.length,
       longest: Math.max(
         ...failed.map(({ at }) => {
-          const good = own.find((reply) => reply.ok && reply.at > at);
-          return good === undefined ? Infinity : good.at + good.took - at;
+          const next = own.findIndex((reply) => reply.ok && reply.at > at);
+          const last = own[next - 1];
+          return last === undefined ? Infinity : last.at + last.took - at;
         }),
       ),
       errors: [...new Set(failed.map(({ error }) => error ?? ''))],

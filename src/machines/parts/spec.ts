@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { leastPrivilege } from './access/least-privilege.ts';
 import { quantityValue } from '../../kube/quantity.ts';
 import type { Rule } from '../engine/kind.ts';
 import { releases, standardRelease } from './data/releases.ts';
@@ -362,6 +363,7 @@ export const serviceFields = {
   publicEndpoint,
   tls,
   networkPolicy,
+  leastPrivilege,
   database,
   deletionPolicy,
 };

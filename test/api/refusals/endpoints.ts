@@ -81,8 +81,14 @@ export const endpoints: Field = {
     wrong(within('hosts'), [], 'must be of type object: "array"'),
     wrong(
       within('hosts'),
-      Object.fromEntries(hosts(6).map((name, i) => [`api${i}`, [name]])),
-      `at most ${apis.length} items`,
+      Object.fromEntries(hosts(7).map((name, i) => [`api${i}`, [name]])),
+      `at most ${apis.length + 1} items`,
+    ),
+    wrong(within('consoles'), 'yes', 'must be of type boolean: "string"'),
+    wrong(
+      'endpoints.public',
+      { gateway, consoles: true, hosts: Object.fromEntries(apis.map((name) => [name, hosts(1)])) },
+      names,
     ),
     ...choice(within('scheme'), ['https', 'http']).mistakes,
     ...count(within('port'), 65_535, 1).mistakes,
@@ -117,10 +123,12 @@ export const endpoints: Field = {
       `clients know the present host: ${known}`,
     ),
   ],
-  full: { public: { ...byGateway, hosts: { nova: ['compute.example.org'] }, scheme: 'http', port: 8080 } },
+  full: {
+    public: { ...byGateway, hosts: { nova: ['compute.example.org'] }, scheme: 'http', port: 8080, consoles: true },
+  },
   edge: {
     public: {
-      hosts: Object.fromEntries(apis.map((name) => [name, hosts(4)])),
+      hosts: Object.fromEntries([...apis, 'novnc'].map((name) => [name, hosts(4)])),
       port: 65_535,
       service: {
         type: 'LoadBalancer',

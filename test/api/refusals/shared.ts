@@ -513,13 +513,13 @@ export const shared: Readonly<Record<string, Field>> = {
       },
     ],
   ),
-  publicEndpoint: text(
-    'publicEndpoint',
-    255,
-    'write a URL without the version and without / at its end, such as https://glance.cloud.example.org',
-    ['', 'glance.cloud.example.org', 'https://glance.cloud.example.org/', 'https://me:secret@cloud.example.org'],
-    { full: 'https://[2001:db8::1]:9292/image', edge: `http://${'a'.repeat(248)}` },
-  ),
+  publicEndpoint: endpoint('publicEndpoint'),
+  consoleEndpoint: endpoint('consoleEndpoint'),
+  leastPrivilege: {
+    mistakes: [wrong('leastPrivilege', 'yes', 'must be of type boolean: "string"')],
+    full: true,
+    edge: false,
+  },
   region: immutable(
     text(
       'region',
@@ -532,3 +532,13 @@ export const shared: Readonly<Record<string, Field>> = {
     'region cannot be changed',
   ),
 };
+
+function endpoint(field: string): Field {
+  return text(
+    field,
+    255,
+    'write a URL without the version and without / at its end, such as https://glance.cloud.example.org',
+    ['', 'glance.cloud.example.org', 'https://glance.cloud.example.org/', 'https://me:secret@cloud.example.org'],
+    { full: 'https://[2001:db8::1]:9292/image', edge: `http://${'a'.repeat(248)}` },
+  );
+}

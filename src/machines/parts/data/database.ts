@@ -3,9 +3,10 @@ import type { Child, Files } from '../../engine/child.ts';
 import { isOutlived, outlive, type Lesson } from '../../engine/ledger.ts';
 import { hasOwn } from '../../engine/ownership.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
-import type { SecretRef, Text } from '../../engine/text.ts';
+import type { Ini, SecretRef, Text } from '../../engine/text.ts';
 import { job, jobOf, type Blocked } from '../pods/job.ts';
 import { imageOfPeer, type Mount, type Program } from '../pods/pod-spec.ts';
+import { timeOutsFor } from '../time-outs.ts';
 import { skipped } from './clean-up.ts';
 import { authorityPath, authorityPaths, speaksTLS } from './encryption.ts';
 import { secretDigest } from './secret.ts';
@@ -20,6 +21,8 @@ export interface Database {
   readonly password: (as: SecretRef['as']) => SecretRef;
   /** Whether the server speaks TLS. */
   readonly isEncrypted: boolean;
+  /** Options by which its clients give up. */
+  readonly timeOuts?: Ini[string];
 }
 
 export interface DatabaseSpec {
@@ -45,6 +48,7 @@ export function databaseOf<Spec extends DatabaseSpec>(scope: Scope<Spec>, plain:
         ? { secret: childName(scope, 'db-password'), key: 'password', as }
         : { secret: given, key: 'password', whose: 'user', as },
     isEncrypted: speaksTLS(scope, 'database'),
+    timeOuts: timeOutsFor(scope, 'database'),
   };
 }
 

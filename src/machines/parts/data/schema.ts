@@ -1,4 +1,4 @@
-import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { Builtin } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import type { Child, Finding } from '../../engine/child.ts';
 import { bareKey, isOutlived, keyText, parseKey, type Key, type Lesson } from '../../engine/ledger.ts';
@@ -8,7 +8,7 @@ import { optional } from '../optional.ts';
 import { courseOf, isBlocked, job, jobOf, waiting, type Blocked } from '../pods/job.ts';
 import { replaced } from '../pods/job-failure.ts';
 import type { Program } from '../pods/pod-spec.ts';
-import { podsOf } from '../pods/pods.ts';
+import { isLeaving, podsOf } from '../pods/pods.ts';
 import { databaseOf, onDatabase, trustedIdentity, type DatabaseSpec } from './database.ts';
 import { fromTheBeginning } from './first-schema.ts';
 import { refusedRelease } from './release.ts';
@@ -76,8 +76,6 @@ function withoutNote<Spec>({ record }: Scope<Spec>, found: Finding): Finding {
 }
 
 const contractID = 'db-contract';
-const isLeaving = ({ metadata }: KubeObject): boolean => metadata.deletionTimestamp !== undefined;
-
 /**
  * Job `-db-contract`: takes away what only Pods of the release before read, once all that runs is of this one. From then on
  * there is no way back. Most releases take nothing away.

@@ -4,7 +4,8 @@ import { childName, type Scope } from '../../engine/scope.ts';
 import type { Ini } from '../../engine/text.ts';
 import { sourceOf } from '../data/config.ts';
 import { authorityPaths } from '../data/encryption.ts';
-import { kollaFiles, kollaPod, type KollaProgram, type NodeMount } from '../pods/kolla-pod.ts';
+import { screenSecurity, screenVariable, type ConsoleSpec } from '../openstack/consoles.ts';
+import { kollaFiles, kollaPod, type KollaFile, type KollaProgram, type NodeMount } from '../pods/kolla-pod.ts';
 import type { Imaged } from '../data/releases.ts';
 import { siblingImage } from '../pods/pod-spec.ts';
 import { nodesOf, podsOf } from '../pods/pods.ts';
@@ -14,7 +15,7 @@ import { nodeLabel, nodePart } from './node-part.ts';
 import { openVSwitchRun } from './ovn-node.ts';
 
 /** What Nova says that matters on nodes. */
-export interface NovaSpec extends Imaged {
+export interface NovaSpec extends Imaged, ConsoleSpec {
   readonly tolerations?: readonly object[] | undefined;
 }
 
@@ -33,7 +34,8 @@ export function libvirtSections(virtType: string): Ini {
 
 /** Files of the Secret `-config` for the computes on nodes. */
 export function computeNodeFiles<Spec extends NovaSpec>(scope: Scope<Spec>): Files {
-  return { ...kollaFiles(programs(scope)), 'libvirtd.conf': [libvirtdConf], 'qemu.conf': [qemuConf] };
+  const { lines, files } = screenSecurity(scope);
+  return { ...kollaFiles(programs(scope)), 'libvirtd.conf': [libvirtdConf], 'qemu.conf': [qemuConf + lines], ...files };
 }
 
 /** libvirt and nova-compute, on each node that is labelled for this Nova. */
@@ -94,8 +96,8 @@ function nodes<Spec>(scope: Scope<Spec>): Record<string, string> {
 
 function programs<Spec extends NovaSpec>(scope: Scope<Spec>, ports: readonly number[] = []): KollaProgram[] {
   return [
-    libvirt(siblingImage(scope, 'nova-api', 'nova-libvirt')),
-    novaCompute(siblingImage(scope, 'nova-api', 'nova-compute'), ports, authorityPaths(scope, 'messaging', 'apis')),
+    libvirt(siblingImage(scope, 'nova-api', 'nova-libvirt'), screenSecurity(scope).placed),
+    novaCompute(scope, ports),
   ];
 }
 
@@ -131,7 +133,7 @@ const common: readonly NodeMount[] = [
   state,
 ];
 
-function libvirt(image: string): KollaProgram {
+function libvirt(image: string, more: readonly KollaFile[]): KollaProgram {
   return {
     name: 'nova-libvirt',
     image,
@@ -139,6 +141,7 @@ function libvirt(image: string): KollaProgram {
     files: [
       { key: 'libvirtd.conf', dest: '/etc/libvirt/libvirtd.conf', owner: 'root' },
       { key: 'qemu.conf', dest: '/etc/libvirt/qemu.conf', owner: 'root' },
+      ...more,
     ],
     privileged: true,
     mounts: [...common, { at: '/sys/fs/cgroup' }, { at: '/etc/libvirt/qemu' }],
@@ -146,15 +149,11 @@ function libvirt(image: string): KollaProgram {
   };
 }
 
-/** `trusted`: path → key of the configuration, of whom it believes. */
-function novaCompute(
-  image: string,
-  [port]: readonly number[],
-  trusted: Readonly<Record<string, string>>,
-): KollaProgram {
+function novaCompute(scope: Scope<NovaSpec>, [port]: readonly number[]): KollaProgram {
+  const trusted = authorityPaths(scope, 'messaging', 'apis');
   return {
     name: 'nova-compute',
-    image,
+    image: siblingImage(scope, 'nova-api', 'nova-compute'),
     command: ['nova-compute', '--config-file', '/etc/nova/nova.conf'],
     files: [
       { key: 'nova-compute.conf', dest: '/etc/nova/nova.conf', owner: 'nova' },
@@ -164,6 +163,7 @@ function novaCompute(
       // As its chassis is called in OVN; a port is bound where both say the same.
       OS_DEFAULT__HOST: { of: 'spec.nodeName' },
       OS_DEFAULT__MY_IP: { of: 'status.hostIP' },
+      ...screenVariable(scope.cr.spec),
     },
     privileged: true,
     mounts: common,

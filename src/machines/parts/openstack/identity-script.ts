@@ -24,9 +24,9 @@ def login(url, username, password, project):
 
 
 class Keystone:
-    def __init__(self, url, password):
+    def __init__(self, url, password, user="admin", project="admin"):
         self.url = url
-        self.session = login(url, "admin", password, "admin")
+        self.session = login(url, user, password, project)
         # The API may be starting still, or the Service not lead to new Pods yet.
         deadline = time.monotonic() + 300
         while True:

@@ -1,8 +1,11 @@
 import type { Child } from '../../engine/child.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import type { Ini, SecretRef } from '../../engine/text.ts';
+import { stampOf } from '../access/credential.ts';
+import { hasLeastPrivilege } from '../access/least-privilege.ts';
 import type { Unknown } from '../applied.ts';
 import { generated, password } from '../data/secret.ts';
+import { identityTimeOut } from '../time-outs.ts';
 import { apiOf, urlOf, type ApiOf } from './api.ts';
 import { trustOption } from '../tls/api-tls.ts';
 import { memcachedServer } from './oslo.ts';
@@ -69,8 +72,28 @@ function secretOf<Spec>(scope: Scope<Spec>, key: string): SecretRef {
   return { secret: childName(scope, 'service-password'), key, as: 'ini' };
 }
 
+/** Of the Secret with the application credential. */
+export const credentialId = 'app-credential';
+
+/** What the present one is called in Keystone. */
+export function credentialName<Spec>(scope: Scope<Spec>): string {
+  return `openstack-operator-${stampOf(scope, credentialId)}`;
+}
+
 /** How a service logs in as its own user, in whatever section wants to know. */
 export function loginSection<Spec>(scope: Scope<Spec>, user: string): Ini[string] {
+  const where = { region_name: regionOf(scope), ...trustOption(scope) };
+  if (hasLeastPrivilege(scope.cr.spec)) {
+    return {
+      auth_type: 'v3applicationcredential',
+      auth_url: `${identityUrl(scope)}/v3`,
+      username: user,
+      user_domain_id: 'default',
+      application_credential_name: credentialName(scope),
+      application_credential_secret: [{ secret: childName(scope, credentialId), key: 'password', as: 'ini' }],
+      ...where,
+    };
+  }
   return {
     auth_type: 'password',
     auth_url: identityUrl(scope),
@@ -79,8 +102,7 @@ export function loginSection<Spec>(scope: Scope<Spec>, user: string): Ini[string
     project_name: 'service',
     user_domain_id: 'default',
     project_domain_id: 'default',
-    region_name: regionOf(scope),
-    ...trustOption(scope),
+    ...where,
   };
 }
 
@@ -95,5 +117,6 @@ export function authtokenSection<Spec>(scope: Scope<Spec>, user: string, type: s
     memcache_security_strategy: 'ENCRYPT',
     memcache_secret_key: [secretOf(scope, 'cache-key')],
     service_token_roles_required: true,
+    ...identityTimeOut(scope),
   };
 }

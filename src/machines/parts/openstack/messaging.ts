@@ -1,11 +1,14 @@
 import { z } from 'zod';
 import type { Child } from '../../engine/child.ts';
 import type { Use } from '../../engine/kind.ts';
-import type { Scope } from '../../engine/scope.ts';
+import { childName, type Scope } from '../../engine/scope.ts';
 import type { Ini, Text } from '../../engine/text.ts';
+import { stampOf } from '../access/credential.ts';
+import { hasLeastPrivilege, type Privileged } from '../access/least-privilege.ts';
 import { authorityPath, speaksTLS } from '../data/encryption.ts';
 import { given } from '../data/secret.ts';
 import { objectName, ref } from '../spec.ts';
+import { timeOutsFor } from '../time-outs.ts';
 
 /** Fields of a service that speaks by RabbitMQ. */
 export const messagingFields = {
@@ -22,7 +25,7 @@ export const messagingFields = {
     .describe('The message queue, where it is none of this operator’s.'),
 };
 
-export interface MessagingSpec {
+export interface MessagingSpec extends Privileged {
   readonly rabbitmqRef: string;
   readonly messageQueue: { readonly secretName?: string | undefined };
 }
@@ -44,18 +47,48 @@ export function messagingSecret<Spec extends MessagingSpec>(): Child<Spec> {
   });
 }
 
+/** Of the Secret with the passwords of a service's own users. */
+export const brokerUserId = 'broker-user';
+
+/** Who of a service speaks: computes run what strangers bring, and may do less. */
+export type Role = 'service' | 'compute';
+
+export function hasBrokerUser(spec: MessagingSpec): boolean {
+  return hasLeastPrivilege(spec) && spec.messageQueue.secretName === undefined;
+}
+
+/** With which the names of all its users begin, and those of no other resource: no name of one has `_`. */
+export function userPrefix<Spec>({ kind, name }: Scope<Spec>): string {
+  return `${kind.toLowerCase()}_${name}_`;
+}
+
+/** The present user for this role, and the key of its password. */
+export function loginAs<Spec>(scope: Scope<Spec>, role: Role): { readonly name: string; readonly key: string } {
+  return { name: `${userPrefix(scope)}${role}_${stampOf(scope, brokerUserId)}`, key: `${role}-password` };
+}
+
+/** Nova stays where it was, and has that to itself: on the way to another, old and new Pods could not call each other. */
+export function vhostOf<Spec>({ kind, name }: Scope<Spec>): string {
+  return kind === 'Nova' ? '/' : name;
+}
+
 /** `rabbit://user:password@host:5671//`, for oslo.messaging. */
-export function transportUrl<Spec extends MessagingSpec>(scope: Scope<Spec>): Text {
+export function transportUrl<Spec extends MessagingSpec>(scope: Scope<Spec>, role: Role = 'service'): Text {
   const { secretName } = scope.cr.spec.messageQueue;
   if (secretName !== undefined) return [{ secret: secretName, key: 'transport_url', whose: 'user', as: 'broker' }];
   const { name } = scope.peer('messaging');
+  const at = `@${name}.${scope.namespace}.svc:${portOf(scope)}/`;
+  if (hasBrokerUser(scope.cr.spec)) {
+    const { name: user, key } = loginAs(scope, role);
+    return [`rabbit://${user}:`, { secret: childName(scope, brokerUserId), key, as: 'url' }, `${at}${vhostOf(scope)}`];
+  }
   const secret = credentialsOf(name);
   return [
     'rabbit://',
     { secret, key: 'username', of: `RabbitMQ/${name}`, as: 'url' },
     ':',
     { secret, key: 'password', of: `RabbitMQ/${name}`, as: 'url' },
-    `@${name}.${scope.namespace}.svc:${portOf(scope)}//`,
+    `${at}/`,
   ];
 }
 
@@ -66,6 +99,8 @@ export function credentialsOf(rabbitmq: string): string {
 
 export const amqpPort = 5672;
 export const amqpsPort = 5671;
+/** Of the management API, by TLS. */
+export const managementPort = 15671;
 
 function portOf<Spec>(scope: Scope<Spec>): number {
   return speaksTLS(scope, 'messaging') ? amqpsPort : amqpPort;
@@ -79,5 +114,12 @@ export function messagingPorts<Spec extends MessagingSpec>(scope: Scope<Spec>): 
 /** RabbitMQ 4 has no other queues that outlive a broker. */
 export function messagingSections<Spec>(scope: Scope<Spec>): Ini {
   const trust = speaksTLS(scope, 'messaging') ? { ssl: true, ssl_ca_file: authorityPath('messaging') } : {};
-  return { oslo_messaging_rabbit: { rabbit_quorum_queue: true, rabbit_transient_quorum_queue: true, ...trust } };
+  return {
+    oslo_messaging_rabbit: {
+      rabbit_quorum_queue: true,
+      rabbit_transient_quorum_queue: true,
+      ...trust,
+      ...timeOutsFor(scope, 'messaging'),
+    },
+  };
 }

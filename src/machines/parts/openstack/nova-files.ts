@@ -10,6 +10,7 @@ import { apiOf, networkUrl, type PublicSpec } from './api.ts';
 import { trustOption } from '../tls/api-tls.ts';
 import { type CatalogEntry, catalogFiles } from './catalog.ts';
 import { cellScript, discoverScript, novaSchemaScript } from './cell-scripts.ts';
+import { proxySection, screenSection } from './consoles.ts';
 import { authtokenSection, loginSection, regionOf } from './identity.ts';
 import { chassisFiles } from './pretended-chassis.ts';
 import { messagingSections, type MessagingSpec, transportUrl } from './messaging.ts';
@@ -24,7 +25,7 @@ interface FilesSpec extends MessagingSpec, NovaSpec, PublicSpec {
 }
 
 export const conf = '/etc/nova/nova.conf';
-export const ports = { api: 8774, metadata: 8775, vnc: 6080 };
+export const ports = { api: 8774, metadata: 8775 };
 const databases = { api: 'nova_api', cell0: 'nova_cell0', cell: 'nova' };
 export const novaDatabases = [databases.api, databases.cell, databases.cell0];
 
@@ -88,18 +89,19 @@ export function novaFiles<Spec extends FilesSpec>(scope: Scope<Spec>, entry: Cat
       // The Job maps computes, when they are there.
       scheduler: { workers: 1, discover_hosts_in_cells_interval: -1 },
       conductor: { workers: 1 },
-      vnc: { novncproxy_host: '0.0.0.0', novncproxy_port: ports.vnc },
+      vnc: proxySection(scope.cr.spec),
       ...common,
     }),
     // A compute has no way to a database.
     'nova-compute.conf': osloConfig('nova.conf', extra, {
       DEFAULT: {
         ...general,
+        transport_url: transportUrl(scope, 'compute'),
         compute_driver: virtType === 'fake' ? 'fake.FakeDriverWithoutFakeNodes' : 'libvirt.LibvirtDriver',
       },
       ...(virtType === 'fake' ? {} : libvirtSections(virtType)),
       neutron: network,
-      vnc: { enabled: false },
+      vnc: screenSection(scope.cr.spec),
       ...common,
     }),
     ...(virtType === 'fake' ? chassisFiles(scope) : computeNodeFiles(scope)),

@@ -32,6 +32,7 @@ export function databaseSection(database: Database, name?: string): Section {
     connection_recycle_time: 600,
     max_pool_size: 5,
     max_retries: -1,
+    ...database.timeOuts,
   };
 }
 

@@ -42,7 +42,7 @@ def transact(*operations):
             more = connection.recv(65536)
             said += more
             try:
-                results = json.loads(said)['result']
+                results = json.loads(said).get('result')
             except ValueError:
                 if more:
                     continue

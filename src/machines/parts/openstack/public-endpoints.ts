@@ -6,7 +6,7 @@ import { applied } from '../applied.ts';
 import { forEach } from '../several.ts';
 import { backendsOf } from '../tls/backend-tls.ts';
 import type { Cloud } from '../tls/cloud-tls.ts';
-import type { PublicApi, PublicEndpoints } from './public-spec.ts';
+import { askedOf, type PublicApi, type PublicEndpoints } from './public-spec.ts';
 import { outsideOf, ways, type Way } from './ways-in.ts';
 
 /** How users reach the APIs of a cloud from outside of the cluster. */
@@ -16,7 +16,8 @@ export function publicChildren<Spec extends Cloud>(apis: readonly PublicApi[]): 
   return ways.map((way) =>
     forEach<Spec>({
       id: way.id,
-      names: ({ endpoints }) => (endpoints?.public?.[way.field] === undefined ? [] : apis.map(({ id }) => id)),
+      names: ({ endpoints }) =>
+        endpoints?.public?.[way.field] === undefined ? [] : askedOf(apis, endpoints.public).map(({ id }) => id),
       child: (id, name) => entrance(way, id, name, apis),
     }),
   );
@@ -57,19 +58,25 @@ function entrance<Spec extends Cloud>(way: Way, id: string, name: string, apis: 
 
 const OPEN = 'Open';
 
-function behind(scope: Scope<Cloud>, { id, kind }: PublicApi, wanted: PublicEndpoints) {
-  const { plan, declaration } = kind;
-  const name = childName(scope, id);
-  const workload = plan.scales ?? '';
+function behind(scope: Scope<Cloud>, api: PublicApi, wanted: PublicEndpoints) {
+  const { id, kind, of, workload, port, transfers } = api;
+  const resource = { kind: kind.declaration.kind, name: childName(scope, of) };
   return {
-    name,
+    name: childName(scope, id),
     hosts: hostsOf(id, wanted),
-    service: childName({ name }, workload),
-    port: plan.api?.port ?? 0,
-    backends: backendsOf(scope, { id, kind }),
-    transfers: plan.api?.transfers === true,
-    selector: selectorFor({ kind: declaration.kind, name }, workload),
+    service: childName(resource, workload),
+    port,
+    backends: backendsOf(scope, api),
+    transfers,
+    selector: selectorFor(resource, workload),
   };
+}
+
+/** Fields by which the resource of this block is told where users reach it. */
+export function endpointsOf(scope: Scope<Cloud>, apis: readonly PublicApi[], block: string): object {
+  const own = askedOf(apis, scope.cr.spec.endpoints?.public).filter(({ of }) => of === block);
+  const told = own.map((api) => [api.field, publicEndpointOf(scope, api)]);
+  return Object.fromEntries(told.filter(([, url]) => url !== undefined));
 }
 
 /** The first is told to users. */
@@ -81,7 +88,7 @@ function hostsOf(id: string, { hosts: named, domains = [] }: PublicEndpoints = {
  * `https://glance.cloud.example.org`: where users reach this API. While the way there is closed it is what it was before:
  * nobody is sent where no one answers.
  */
-export function publicEndpointOf<Spec extends Cloud>(scope: Scope<Spec>, { id, kind }: PublicApi): string | undefined {
+function publicEndpointOf(scope: Scope<Cloud>, { id, kind, of, field: told }: PublicApi): string | undefined {
   const wanted = scope.cr.spec.endpoints?.public;
   const way = ways.find(({ field }) => wanted?.[field] !== undefined);
   if (wanted === undefined || way === undefined) return undefined;
@@ -90,8 +97,8 @@ export function publicEndpointOf<Spec extends Cloud>(scope: Scope<Spec>, { id, k
   const entry = way.suffix === undefined ? name : `${name}-${way.suffix}`;
   const live = scope.lookup.get(way.type, { namespace, name: entry });
   if (live !== undefined && way.closed(live, hostsOf(id, wanted)[0]) === undefined) return urlOf(id, wanted, live);
-  const before = scope.lookup.get(kind.type, { namespace, name })?.['spec'] as { publicEndpoint?: string } | undefined;
-  return before?.publicEndpoint;
+  const before = scope.lookup.get(kind.type, { namespace, name: childName(scope, of) })?.['spec'];
+  return (before as Partial<Record<typeof told, string>> | undefined)?.[told];
 }
 
 function urlOf(id: string, wanted: PublicEndpoints, live: KubeObject): string {

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { Kind } from '../../engine/kind.ts';
 import { annotations, objectName, refusedUnless, text } from '../spec.ts';
+import { vncPort } from './consoles.ts';
 
 /** `endpoints.public`: how users reach the APIs from outside of the cluster. */
 
@@ -55,13 +56,14 @@ export function publicEndpoints(names: readonly string[]) {
       hosts: z
         .record(z.string().max(16), hosts)
         .optional()
-        .meta({ maxProperties: names.length })
+        .meta({ maxProperties: names.length + 1 })
         .describe('Hosts of single APIs, by the name of the block, before those below domains.'),
       scheme: z
         .enum(['https', 'http'])
         .optional()
         .describe('Scheme of the URLs. Default: https; http with service, where nobody ends TLS unless you see to it.'),
       port: z.int().min(1).max(65_535).optional().describe('Port of the URLs. Default: that of the scheme or Service.'),
+      consoles: z.boolean().optional().describe('Servers have a console in the browser, at the host called novnc.'),
       gateway: gateway.optional().describe('By HTTPRoutes of this Gateway.'),
       ingress: ingress.optional().describe('By an Ingress for each API.'),
       service: service.optional().describe('By a Service for each API.'),
@@ -73,11 +75,11 @@ export function publicEndpoints(names: readonly string[]) {
           message: 'one way leads in: write one of gateway, ingress and service',
         },
         {
-          rule: `!has(self.hosts) || self.hosts.all(name, name in ${all})`,
-          message: `hosts are those of ${names.join(', ')}: write one of these names`,
+          rule: `!has(self.hosts) || self.hosts.all(name, name in ${all} || name == '${consoleId}')`,
+          message: `hosts are those of ${[...names, consoleId].join(', ')}: write one of these names`,
         },
         {
-          rule: `has(self.domains) || (has(self.service) && self.service.type == 'LoadBalancer') || (has(self.hosts) && ${all}.all(name, name in self.hosts))`,
+          rule: `has(self.domains) || (has(self.service) && self.service.type == 'LoadBalancer') || (has(self.hosts) && ${all}.all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || '${consoleId}' in self.hosts))`,
           message: 'the APIs need names: write domains, or hosts for each of them',
         },
         {
@@ -97,8 +99,43 @@ export function publicEndpoints(names: readonly string[]) {
 
 export type PublicEndpoints = z.output<ReturnType<typeof publicEndpoints>>;
 
-/** A service with an API, and the name that its resource has behind that of the cloud. */
+/** What users are led to. */
 export interface PublicApi {
+  /** Its host below a domain, and what leads there is called so behind the name of the cloud. */
   readonly id: string;
   readonly kind: Kind;
+  /** What its resource is called behind the name of the cloud. */
+  readonly of: string;
+  /** The workload that answers, behind a Service with the same suffix. */
+  readonly workload: string;
+  readonly port: number;
+  /** Requests take as long as they take. */
+  readonly transfers: boolean;
+  /** Where the resource is told its URL. */
+  readonly field: 'publicEndpoint' | 'consoleEndpoint';
+}
+
+const consoleId = 'novnc';
+
+/** The API of each of these services, by their blocks, and Nova's consoles. */
+export function publicApis(services: Readonly<Record<string, Kind>> & { readonly nova: Kind }): readonly PublicApi[] {
+  const apis = Object.entries(services).map(([id, kind]): PublicApi => {
+    const { scales: workload = '', api } = kind.plan;
+    return {
+      id,
+      kind,
+      of: id,
+      workload,
+      port: api?.port ?? 0,
+      transfers: api?.transfers === true,
+      field: 'publicEndpoint',
+    };
+  });
+  const proxy = { kind: services.nova, of: 'nova', workload: 'novncproxy', port: vncPort };
+  return [...apis, { id: consoleId, ...proxy, transfers: true, field: 'consoleEndpoint' }];
+}
+
+/** Those of them that are asked for. */
+export function askedOf(apis: readonly PublicApi[], wanted: PublicEndpoints | undefined): readonly PublicApi[] {
+  return wanted === undefined ? [] : apis.filter(({ id }) => id !== consoleId || wanted.consoles === true);
 }

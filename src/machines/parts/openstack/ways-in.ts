@@ -25,7 +25,7 @@ export interface Closed {
 
 /** What the object leads to. */
 interface Behind {
-  /** The resource that has the API. */
+  /** What leads there is called so. */
   readonly name: string;
   readonly hosts: readonly string[];
   /** The Service inside. */

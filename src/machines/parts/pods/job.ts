@@ -16,6 +16,7 @@ import { conflictWith, isOwn, metadataPatch, objectFor, selectorFor } from '../.
 import { childName, formerly, type Scope } from '../../engine/scope.ts';
 import { differenceIn } from '../applied.ts';
 import { broughtBack } from '../restored.ts';
+import { patientVariables } from '../time-outs.ts';
 import { failure, replaced } from './job-failure.ts';
 import { directPod, type Placement, type Program } from './pod-spec.ts';
 import { missingPods, notLetIn } from './missing-pods.ts';
@@ -349,6 +350,8 @@ function manifest<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>
   const attempt = before?.key === keyText(key) ? before.failures + 1 : 1;
   const object = objectFor(scope, child, task.id);
   const { metadata } = object;
+  const [program, patient] = [task.program(scope), patientVariables(scope)];
+  const env = patient && { env: { ...patient, ...program.env } };
   return {
     ...object,
     metadata: {
@@ -371,7 +374,7 @@ function manifest<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>
           labels: { ...selectorFor(scope, task.id), [Label.managedBy]: MANAGED_BY, ...outOfMesh.labels },
           annotations: outOfMesh.annotations,
         },
-        spec: directPod(scope, { placement: scope.cr.spec as Placement, ...task.program(scope) }, 'Never'),
+        spec: directPod(scope, { placement: scope.cr.spec as Placement, ...program, ...env }, 'Never'),
       },
     },
   };

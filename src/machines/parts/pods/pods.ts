@@ -356,3 +356,7 @@ export function outcomeOf(pod: KubeObject): readonly unknown[] {
 function statusOf(pod: KubeObject): PodStatus {
   return (pod['status'] ?? {}) as PodStatus;
 }
+
+export function isLeaving({ metadata }: KubeObject): boolean {
+  return metadata.deletionTimestamp !== undefined;
+}

@@ -11,6 +11,8 @@ export function service<Spec>(part: {
   /** The id of the workload it leads to. */
   readonly to: string | ((scope: Scope<Spec>) => string);
   readonly ports: Readonly<Record<string, number>> | ((scope: Scope<Spec>) => Readonly<Record<string, number>>);
+  /** Where all of them lead to one. */
+  readonly targetPort?: number;
   readonly headless?: boolean;
   /** The Pod of a StatefulSet that it leads to, by its number: then it is a name of that one. */
   readonly member?: string;
@@ -33,7 +35,7 @@ export function service<Spec>(part: {
             ...(part.member === undefined ? {} : { 'apps.kubernetes.io/pod-index': part.member }),
           },
           ports: Object.entries(typeof part.ports === 'function' ? part.ports(scope) : part.ports).map(
-            ([name, port]) => ({ name, port, protocol: 'TCP', targetPort: port }),
+            ([name, port]) => ({ name, port, protocol: 'TCP', targetPort: part.targetPort ?? port }),
           ),
         },
       },

@@ -4,7 +4,7 @@ import { hasOwn, objectFor } from '../../engine/ownership.ts';
 import { tlsPort } from '../../engine/reached.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import { applied, type Judgement } from '../applied.ts';
-import type { PublicApi } from '../openstack/public-spec.ts';
+import { askedOf, type PublicApi } from '../openstack/public-spec.ts';
 import { optional } from '../optional.ts';
 import { currentOf, type Said } from '../said.ts';
 import { forEach } from '../several.ts';
@@ -19,7 +19,7 @@ import { certificateOf, isReadyNow, securedOf, type Cloud } from './cloud-tls.ts
 
 /** Port → weight, for the route to this API. */
 export function backendsOf(scope: Scope<Cloud>, api: PublicApi): readonly (readonly [number, number])[] {
-  const port = api.kind.plan.api?.port ?? 0;
+  const { port } = api;
   const live = liveOf(scope, api);
   if (live === undefined || !isCalledByTLS(securedOf(live))) return [[port, 1]];
   const policy = scope.lookup.get(BackendTLSPolicy, refOf(scope, api));
@@ -37,7 +37,7 @@ export function needsPlain(scope: Scope<Cloud>, apis: readonly PublicApi[]): boo
   if (scope.cr.spec.endpoints?.public === undefined) return false;
   if (!isAsked(scope)) return true;
   if (apis.some((api) => securedOf(liveOf(scope, api)).tls?.mode === 'Required')) return false;
-  return apis.some((api) => {
+  return askedOf(apis, scope.cr.spec.endpoints.public).some((api) => {
     const route = routeByTLS(scope, api);
     return route === undefined || !acceptance(route).some(({ status }) => status === 'True');
   });
@@ -67,10 +67,11 @@ export function backendChildren(apis: readonly PublicApi[]): readonly Child<Clou
     optional(trusted, (scope) => unlessUsed(scope, apis)),
     forEach<Cloud>({
       id: 'backend-tls',
-      names: ({ endpoints }) => (endpoints?.public?.gateway === undefined ? [] : apis.map(({ id }) => id)),
+      names: ({ endpoints }) =>
+        endpoints?.public?.gateway === undefined ? [] : askedOf(apis, endpoints.public).map(({ id }) => id),
       child: (id, name) => {
         const own = apis.filter((api) => api.id === name);
-        return optional(policyFor(id, name, own[0]?.kind.plan.scales), (scope) => unlessUsed(scope, own));
+        return optional(policyFor(id, name, `${own[0]?.of}-${own[0]?.workload}`), (scope) => unlessUsed(scope, own));
       },
     }),
   ];
@@ -78,7 +79,7 @@ export function backendChildren(apis: readonly PublicApi[]): readonly Child<Clou
 
 const trustedId = 'ca-bundle';
 
-function policyFor(id: string, api: string, workload = ''): Child<Cloud> {
+function policyFor(id: string, api: string, service: string): Child<Cloud> {
   return applied<Cloud>({
     id,
     suffix: api,
@@ -88,7 +89,7 @@ function policyFor(id: string, api: string, workload = ''): Child<Cloud> {
       // A stranger's of that name would say whom the gateway trusts.
       if (!hasOwn(scope, { id: trustedId, type: Builtin.ConfigMap, holds: 'nothing', name: by.name }))
         return { unknown: { reason: 'Waiting', message: `ConfigMap/${by.name} is not made yet`, by } };
-      const name = childName(scope, `${api}-${workload}`);
+      const name = childName(scope, service);
       const spec = {
         targetRefs: [{ group: '', kind: 'Service', name, sectionName: 'api-tls' }],
         validation: {
@@ -129,11 +130,11 @@ function isAsked({ cr: { spec } }: Scope<Cloud>): boolean {
 function routeByTLS(scope: Scope<Cloud>, api: PublicApi): KubeObject | undefined {
   const route = scope.lookup.get(HTTPRoute, refOf(scope, api));
   const { rules } = (route?.['spec'] ?? {}) as { rules?: { backendRefs?: { port?: number }[] }[] };
-  return rules?.[0]?.backendRefs?.[0]?.port === tlsPort(api.kind.plan.api?.port ?? 0) ? route : undefined;
+  return rules?.[0]?.backendRefs?.[0]?.port === tlsPort(api.port) ? route : undefined;
 }
 
 function liveOf(scope: Scope<Cloud>, api: PublicApi): KubeObject | undefined {
-  return scope.lookup.get(api.kind.type, refOf(scope, api));
+  return scope.lookup.get(api.kind.type, { namespace: scope.namespace, name: childName(scope, api.of) });
 }
 
 function refOf(scope: Scope<Cloud>, { id }: PublicApi) {

@@ -40,7 +40,7 @@ function byAuthority(scope: Scope<Secured>, names: readonly string[]): Offer {
       'ca.crt': { make: 'text', text: authority },
     },
     authority,
-    isTaken: ({ notAfter }) => notAfter === undefined,
+    isTaken: (served) => served.notAfter === undefined && names.every((each) => served.names.includes(each)),
     fault: faultOf(scope, name, 'named in spec.tls.caSecretName', chain, cannotSign(chain)),
   };
 }

@@ -1,0 +1,134 @@
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../../../test/support/cloud.ts';
+import { Builtin, type ResourceType } from '../../../kube/object.ts';
+import type { Operator } from '../../../runtime/operator.ts';
+import { Annotation } from '../../engine/annotations.ts';
+
+let cloud: TestCloud;
+let operator: Operator;
+beforeEach(async () => {
+  cloud = await testCloud();
+  operator = await cloud.start();
+});
+afterEach(() => {
+  operator.kill();
+  cloud.world.stop();
+});
+
+const write = (more: object = { leastPrivilege: true }) =>
+  cloud.apply('OpenStackControlPlane', 'c', { ovnNetwork: {}, nova: { virtType: 'fake' }, ...more });
+const whole = () => cloud.cr('OpenStackControlPlane', 'c');
+const why = () => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.message ?? '';
+const all = (type: ResourceType) => cloud.world.api.store.list(type, namespace);
+const run = (id: string) => cloud.get(Builtin.Job, `c-nova-${id}`)?.metadata.uid;
+const textOf = (secret: string, key: string): string =>
+  atob((cloud.get(Builtin.Secret, secret)?.['data'] as Record<string, string> | undefined)?.[key] ?? '');
+const urlIn = (secret: string, file: string) =>
+  new URL(/^transport_url = (.*)$/m.exec(textOf(secret, file))?.[1] ?? '');
+const pods = () =>
+  all(Builtin.Pod)
+    .filter(({ metadata }) => metadata.name.startsWith('c-nova-') && metadata.ownerReferences?.[0]?.kind !== 'Job')
+    .map(({ metadata }) => metadata.uid);
+const rotate = (what: string) =>
+  cloud.admin.mergePatch(
+    cloud.typeOf('Nova'),
+    { namespace, name: 'c-nova' },
+    { metadata: { annotations: { [Annotation.rotate]: `${what}=${cloud.clock.now()}` } } },
+  );
+
+async function until(holds: () => boolean): Promise<void> {
+  expect(await cloud.clock.until(holds, 1_800_000), why()).toBe(true);
+}
+const ready = () => until(() => isReady(whole()) && isReady(cloud.cr('Nova', 'c-nova')));
+
+it('a cloud that runs gives up the passwords of administrator and users, and takes them again when told', async () => {
+  await write({});
+  await ready();
+  const has = (): boolean[] =>
+    ['c-rabbitmq-credentials', 'c-nova-service-password'].flatMap((secret) =>
+      ['nova.conf', 'nova-compute.conf'].map((file) =>
+        textOf('c-nova-config', file).includes(textOf(secret, 'password')),
+      ),
+    );
+  expect(has()).not.toContain(false);
+  await write();
+  await ready();
+  expect(has()).not.toContain(true);
+  const urls = [
+    urlIn('c-nova-config', 'nova.conf'),
+    urlIn('c-nova-config', 'nova-compute.conf'),
+    urlIn('c-neutron-config', 'neutron.conf'),
+  ];
+  expect(urls.map(({ username, pathname }) => `${username.replace(/_\d{8}T\d{6}Z$/, '')} ${pathname}`)).toEqual([
+    'nova_c-nova_service //',
+    'nova_c-nova_compute //',
+    'neutron_c-neutron_service /c-neutron',
+  ]);
+  expect(new Set(urls.map(({ password }) => password)).size).toBe(3);
+  for (const { password } of urls) expect(JSON.stringify(all(Builtin.Job))).not.toContain(password);
+  await write({});
+  await ready();
+  expect(has()).not.toContain(false);
+});
+
+it.each(['broker-user', 'app-credential'])(
+  'no Pod gets another %s before it is good, and the former is good while one has it',
+  async (id) => {
+    await write();
+    await ready();
+    const [before, revoked] = [pods(), run(`${id}-revoke`)];
+    cloud.world.faults.begin(`job-fail:c-nova-${id}-grant`);
+    await rotate(id);
+    await until(() => why().includes(`Job/c-nova-${id}-grant`) && why().includes('failed'));
+    await cloud.clock.advance(120_000);
+    expect(pods()).toEqual(before);
+
+    cloud.world.faults.end();
+    await until(() => pods().some((pod) => !before.includes(pod)));
+    // In the middle of it: once more, and by another operator.
+    const between = pods();
+    await rotate(id);
+    operator.kill();
+    operator = await cloud.start();
+    await until(() => ![revoked, undefined].includes(run(`${id}-revoke`)));
+    expect(pods().filter((pod) => between.includes(pod))).toEqual([]);
+    await ready();
+  },
+);
+
+it('no Pod is replaced for another password of the user', async () => {
+  await write();
+  await ready();
+  const [before, made] = [pods(), run('endpoint-create')];
+  await rotate('service-password');
+  await until(() => run('endpoint-create') !== made);
+  await ready();
+  expect(pods()).toEqual(before);
+});
+
+it('users are made again in a broker that has lost its volume', async () => {
+  await write();
+  await ready();
+  const before = run('broker-user-grant');
+  await cloud.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-c-rabbitmq-0' });
+  await cloud.admin.delete(Builtin.Pod, { namespace, name: 'c-rabbitmq-0' });
+  await until(() => ![before, undefined].includes(run('broker-user-grant')));
+  await ready();
+});
+
+it('users go with a cloud whose data goes', async () => {
+  await write({ leastPrivilege: true, deletionPolicy: 'Delete' });
+  await ready();
+  await cloud.admin.delete(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'c' });
+  await until(() => run('broker-user-remove') !== undefined);
+  await until(() => whole() === undefined && all(Builtin.Secret).length === 0);
+});
+
+it('a service says so where its broker takes no users', async () => {
+  await write({});
+  await ready();
+  const spec = cloud.cr('Neutron', 'c-neutron')?.['spec'] as object;
+  await cloud.apply('Neutron', 'other', { ...spec, leastPrivilege: true });
+  const said = () => conditionOf(cloud.cr('Neutron', 'other'), 'Ready')?.message ?? '';
+  await until(() => said().includes('RabbitMQ/c-rabbitmq takes no users of services: write leastPrivilege: true'));
+});

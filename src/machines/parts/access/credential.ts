@@ -1,0 +1,108 @@
+import { Builtin } from '../../../kube/object.ts';
+import { Annotation } from '../../engine/annotations.ts';
+import type { Child, Finding } from '../../engine/child.ts';
+import type { Key } from '../../engine/ledger.ts';
+import { childName, type Scope } from '../../engine/scope.ts';
+import { generated, password, secretDigest } from '../data/secret.ts';
+import { optional } from '../optional.ts';
+import { isBlocked, job, type Blocked } from '../pods/job.ts';
+import type { Program } from '../pods/pod-spec.ts';
+import { isLeaving, podsOf } from '../pods/pods.ts';
+
+/**
+ * What a service logs in with at another, and of which two are good while one takes the place of the other (ADR 25):
+ *
+ *     Secret ──► Job -grant ──► Pods, one after the other ──► Job -revoke
+ *     another    both are good                                takes away all but this one
+ */
+export interface Credential<Spec> {
+  /** Of the Secret, and what to write in `openstack.k8s.io/rotate`. */
+  readonly id: string;
+  /** Keys of the Secret, each a password. */
+  readonly keys: readonly string[];
+  readonly isWanted: (spec: Spec) => boolean;
+  /** Who takes it, and by which data: with other data he knows it no more. */
+  readonly at: (scope: Scope<Spec>) => Key | Blocked;
+  readonly program: (scope: Scope<Spec>, verb: Verb) => Omit<Program, 'name'>;
+}
+
+type Verb = 'grant' | 'revoke';
+
+/** `20261225T034500Z`, when the present one was made: a part of its name, and no secret. Empty while there is none. */
+export function stampOf<Spec>(scope: Scope<Spec>, id: string): string {
+  const { metadata } =
+    scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: childName(scope, id) }) ?? {};
+  const time = metadata?.annotations?.[Annotation.rotatedAt] ?? metadata?.creationTimestamp ?? '';
+  return time.replaceAll(/\.\d+|[^\dTZ]/g, '').slice(0, 16);
+}
+
+/** Its Secret. */
+export function secretFor<Spec>({ id, keys, isWanted }: Credential<Spec>): Child<Spec> {
+  const made = Object.fromEntries(keys.map((key) => [key, password(32)]));
+  return generated<Spec>({ id, keys: made, unless: (spec) => !isWanted(spec), rotate: { as: id } });
+}
+
+/** The Jobs that make them good, and these children, whose Pods are not started or replaced before. */
+export function granted<Spec>(all: readonly Credential<Spec>[], children: readonly Child<Spec>[]): Child<Spec>[] {
+  const grants = all.map((credential) => jobFor(credential, 'grant'));
+  const open = (scope: Scope<Spec>) => grants.map((grant) => grant.look(scope)).find(({ settled }) => !settled)?.by;
+  return [...grants, ...children.map((child) => (isWorkload(child) ? heldFor(open, child) : child))];
+}
+
+/** The Jobs that take the former ones away, once no Pod of these children has them any more. */
+export function revoked<Spec>(all: readonly Credential<Spec>[], children: readonly Child<Spec>[]): Child<Spec>[] {
+  const workloads = children.filter(isWorkload);
+  return all.map((credential) => {
+    const before = [jobFor(credential, 'grant'), ...workloads];
+    const open = (scope: Scope<Spec>): Finding['by'] | undefined => {
+      const late = before.map((each) => each.look(scope)).find(({ is, due }) => is !== 'ready' || due !== undefined);
+      // A rollout is complete while Pods of before still answer what they were asked.
+      const leaving = workloads.flatMap(({ id }) => podsOf(scope, id)).find(isLeaving);
+      return late?.by ?? (leaving && { kind: 'Pod', name: leaving.metadata.name });
+    };
+    return heldFor(open, jobFor(credential, 'revoke'));
+  });
+}
+
+/** Both, where all that logs in is of one step. */
+export function loggedIn<Spec>(all: readonly Credential<Spec>[], children: readonly Child<Spec>[]): Child<Spec>[] {
+  return [...granted(all, children), ...revoked(all, children)];
+}
+
+function jobFor<Spec>({ id, keys, isWanted, at, program }: Credential<Spec>, verb: Verb): Child<Spec> {
+  const child = job<Spec>({
+    id: `${id}-${verb}`,
+    // One that revokes would take away the next, too.
+    alone: id,
+    key: (scope) => {
+      const where = at(scope);
+      if (isBlocked(where)) return where;
+      const secret = childName(scope, id);
+      const digests = keys.map((key) => [key, secretDigest(scope, { secret, key }) ?? ''] as const);
+      return { ...where, made: stampOf(scope, id), ...Object.fromEntries(digests) };
+    },
+    program: (scope) => ({ name: verb, ...program(scope, verb) }),
+  });
+  return optional(child, ({ cr }) =>
+    isWanted(cr.spec) ? undefined : { reason: 'NotNeeded', message: `no ${id} is asked for` },
+  );
+}
+
+/** It is neither made nor changed while there is something to wait for. */
+function heldFor<Spec>(open: (scope: Scope<Spec>) => Finding['by'] | undefined, child: Child<Spec>): Child<Spec> {
+  return {
+    ...child,
+    look: (scope) => {
+      const found = child.look(scope);
+      const { due, ...rest } = found;
+      const other = due?.verb === 'create' || due?.verb === 'apply' ? open(scope) : undefined;
+      if (other === undefined) return found;
+      const message = `${child.type.kind}/${child.nameIn(scope)} waits for ${other.kind}/${other.name}`;
+      return { ...rest, is: 'absent', reason: 'Waiting', message };
+    },
+  };
+}
+
+function isWorkload<Spec>({ type }: Child<Spec>): boolean {
+  return type === Builtin.Deployment || type === Builtin.StatefulSet || type === Builtin.DaemonSet;
+}

@@ -1,0 +1,48 @@
+import type { Scope } from '../engine/scope.ts';
+import type { Ini } from '../engine/text.ts';
+
+/**
+ * A node that is lost closes no connection: who speaks to a Pod there hears nothing, for a quarter of an hour by the kernel's
+ * rules. So clients give up by themselves where there is another to turn to. Where there is none, waiting is the best they
+ * can do.
+ */
+const timeOuts = {
+  database: {
+    flag: 'galeraEnabled',
+    options: { connection_parameters: 'connect_timeout=3&read_timeout=20&write_timeout=20' },
+  },
+  messaging: {
+    flag: 'clusterEnabled',
+    options: { heartbeat_timeout_threshold: 15 },
+  },
+  network: {
+    flag: 'enableRaftClustering',
+    // Milliseconds until it asks, and as many for the answer.
+    options: { ovsdb_probe_interval: 10_000 },
+  },
+};
+
+type Use = keyof typeof timeOuts;
+
+function isCluster<Spec>(scope: Scope<Spec>, use: Use): boolean {
+  if (!scope.uses(use)) return false;
+  const spec = (scope.peer(use).object?.['spec'] ?? {}) as Readonly<Record<string, unknown>>;
+  return spec[timeOuts[use].flag] === true;
+}
+
+/** For the section by which a service calls what it uses so. */
+export function timeOutsFor<Spec>(scope: Scope<Spec>, use: Use): Ini[string] {
+  return isCluster(scope, use) ? timeOuts[use].options : {};
+}
+
+/** For `[keystone_authtoken]`, which then asks again. Not by the number of Keystone's Pods: scaling that restarts nobody. */
+export function identityTimeOut<Spec>(scope: Scope<Spec>): Ini[string] {
+  return isCluster(scope, 'database') ? { http_connect_timeout: 15 } : {};
+}
+
+/** The environment of a Job, which wins over its files: one step of a migration may take an hour. */
+export function patientVariables<Spec>(scope: Scope<Spec>): Readonly<Record<string, string>> | undefined {
+  if (!isCluster(scope, 'database')) return undefined;
+  const sections = ['DATABASE', 'API_DATABASE', 'PLACEMENT_DATABASE'];
+  return Object.fromEntries(sections.map((section) => [`OS_${section}__CONNECTION_PARAMETERS`, 'connect_timeout=10']));
+}
