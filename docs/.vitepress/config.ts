@@ -66,6 +66,7 @@ export default defineConfig({
           page('Day to day', '/tasks'),
           page('From outside', '/public-endpoints'),
           page('TLS', '/tls'),
+          page('What services log in with', '/credentials'),
           page('Who may reach whom', '/reach'),
           page('High availability', '/availability'),
           page('Another release', '/upgrade'),

@@ -193,6 +193,7 @@ describe('Users come in without a Gateway', () => {
     await write({ domains: ['example.org'], ingress: {} });
     await until(() => isReady(cr()) && !names(Builtin.Ingress).includes('c-novnc'));
     expect(file('nova-compute.conf')).not.toContain('server_listen');
+    expect(file('qemu.conf')).toContain('vnc_tls = 1\n');
   });
 
   it('by a port of every node for each API', async () => {

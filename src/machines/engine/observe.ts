@@ -258,7 +258,9 @@ function rewritten(kind: Kind, scope: Scope<unknown>): Lesson | undefined {
     const again = Object.entries(record.jobs).map(([id, key]) => [id, outlive(key)] as const);
     return { jobs: Object.fromEntries(again), handled: rewrites };
   }
-  const jobs = Object.entries(record.jobs).filter(([, key]) => 'password' in key);
+  const jobs = Object.entries(record.jobs).filter(([, key]) =>
+    Object.keys(key).some((term) => term.endsWith('password')),
+  );
   const known = { answers: stored?.answers ?? {}, handled: { ...stored?.handled, ...rewrites } };
   const isInStatus = ([id, key]: readonly [string, Key]): boolean => keyText(stored?.jobs[id] ?? key) === keyText(key);
   return jobs.every(isInStatus)

@@ -16,7 +16,10 @@ export const applicationCredential: Credential<Privileged> = {
   isWanted: hasLeastPrivilege,
   at: (scope) => {
     const keystone = scope.peer('identity').name;
-    if (hasUser(scope, keystone)) return { keystone, data: scope.record.answers['endpoint-create'] ?? '' };
+    const { jobs, answers } = scope.record;
+    // Again after each run of that Job: it may take a role from the user, and Keystone all of his credentials with it.
+    const { password: login = '', ...entry } = jobs['endpoint-create'] ?? {};
+    if (hasUser(scope, keystone)) return { ...entry, login, data: answers['endpoint-create'] ?? '' };
     const by = { kind: 'Job', name: childName(scope, 'endpoint-create') };
     return { blocked: { reason: 'Waiting', message: `the application credential waits for Job/${by.name}`, by } };
   },

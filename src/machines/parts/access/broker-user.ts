@@ -19,20 +19,23 @@ import type { Credential } from './credential.ts';
 import { hasLeastPrivilege } from './least-privilege.ts';
 
 const ofComputes = 'nova|reply_.*|compute.*';
+/** Who sends them makes their queues, too. */
+const notices = '(versioned_)?notifications\\..*';
 
 /**
  * What each may do in the virtual host of its service. A compute hears what is for computes, and answers: it can neither read
- * the queues of conductor and scheduler, nor bind one of its own to what is sent to them.
+ * the queues of conductor and scheduler, nor bind one of its own to what is sent to them. It is no wall around a node:
+ * Nova's conductor believes its computes.
  */
 const rights: Readonly<Record<Role, object>> = {
   service: { permissions: { configure: '.*', write: '.*', read: '.*' } },
   compute: {
     permissions: {
-      configure: `^(${ofComputes}|scheduler_fanout)$`,
-      write: `^(${ofComputes}|scheduler_fanout|amq\\.default)$`,
+      configure: `^(${ofComputes}|${notices}|scheduler_fanout)$`,
+      write: `^(${ofComputes}|${notices}|scheduler_fanout|amq\\.default)$`,
       read: `^(${ofComputes})$`,
     },
-    'topic-permissions': { exchange: 'nova', write: '^(compute|conductor)', read: '^compute' },
+    'topic-permissions': { exchange: 'nova', write: `^(compute|conductor|${notices})`, read: `^(compute|${notices})` },
   },
 };
 
@@ -42,12 +45,14 @@ export function brokerUser(...roles: readonly Role[]): Credential<MessagingSpec>
     id,
     keys: roles.map((role) => `${role}-password`),
     isWanted: hasBrokerUser,
-    at: (scope) => {
+    unless: (scope) => {
       const { kind, name, object } = scope.peer('messaging');
-      if (object !== undefined && !hasLeastPrivilege(object['spec'])) {
-        const message = `${kind}/${name} takes no users of services: write leastPrivilege: true there, too`;
-        return { blocked: { reason: 'DependencyNotReady', message, by: { kind, name } } };
-      }
+      if (object === undefined || hasLeastPrivilege(object['spec'])) return undefined;
+      const message = `${kind}/${name} takes no users of services: write leastPrivilege: true there, too`;
+      return { reason: 'DependencyNotReady', message, by: { kind, name } };
+    },
+    at: (scope) => {
+      const { name, object } = scope.peer('messaging');
       // Unknown is no change.
       const known = scope.record.jobs[`${id}-grant`]?.['data'] ?? '';
       return { broker: name, data: (object?.['status'] as { dataID?: string } | undefined)?.dataID ?? known };

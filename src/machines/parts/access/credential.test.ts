@@ -96,6 +96,22 @@ it.each(['broker-user', 'app-credential'])(
   },
 );
 
+it('a rotation waits for a broker that is away, so that no Pod starts with a user that nobody knows', async () => {
+  await write();
+  await ready();
+  const user = () => urlIn('c-nova-config', 'nova.conf').username;
+  const before = user();
+  cloud.world.faults.begin('pod-crash:c-rabbitmq');
+  await cloud.admin.delete(Builtin.Pod, { namespace, name: 'c-rabbitmq-0' });
+  await until(() => why().includes('RabbitMQ'));
+  await rotate('broker-user');
+  await cloud.clock.advance(120_000);
+  expect(user()).toBe(before);
+  cloud.world.faults.end();
+  await until(() => user() !== before);
+  await ready();
+});
+
 it('no Pod is replaced for another password of the user', async () => {
   await write();
   await ready();

@@ -3,6 +3,7 @@ import { Annotation } from '../../engine/annotations.ts';
 import type { Child, Finding } from '../../engine/child.ts';
 import type { Key } from '../../engine/ledger.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
+import { peerTrouble } from '../../engine/status/peers.ts';
 import { generated, password, secretDigest } from '../data/secret.ts';
 import { optional } from '../optional.ts';
 import { isBlocked, job, type Blocked } from '../pods/job.ts';
@@ -21,6 +22,8 @@ export interface Credential<Spec> {
   /** Keys of the Secret, each a password. */
   readonly keys: readonly string[];
   readonly isWanted: (spec: Spec) => boolean;
+  /** Why none can be had, however long it waits. */
+  readonly unless?: (scope: Scope<Spec>) => Blocked['blocked'] | undefined;
   /** Who takes it, and by which data: with other data he knows it no more. */
   readonly at: (scope: Scope<Spec>) => Key | Blocked;
   readonly program: (scope: Scope<Spec>, verb: Verb) => Omit<Program, 'name'>;
@@ -36,10 +39,21 @@ export function stampOf<Spec>(scope: Scope<Spec>, id: string): string {
   return time.replaceAll(/\.\d+|[^\dTZ]/g, '').slice(0, 16);
 }
 
-/** Its Secret. */
-export function secretFor<Spec>({ id, keys, isWanted }: Credential<Spec>): Child<Spec> {
+/** Its Secret. Another is made only while it can be granted at once: from then on a Pod that starts reads that one. */
+export function secretFor<Spec>({ id, keys, isWanted, unless }: Credential<Spec>): Child<Spec> {
   const made = Object.fromEntries(keys.map((key) => [key, password(32)]));
-  return generated<Spec>({ id, keys: made, unless: (spec) => !isWanted(spec), rotate: { as: id } });
+  const child = generated<Spec>({ id, keys: made, unless: (spec) => !isWanted(spec), rotate: { as: id } });
+  const look = (scope: Scope<Spec>): Finding => {
+    const found = child.look(scope);
+    const { due, ...rest } = found;
+    if (due?.verb !== 'generate' && due?.verb !== 'rotate') return found;
+    const peers = ['database', 'cache', 'identity', 'messaging'].filter(scope.uses).map(scope.peer);
+    const against = unless?.(scope) ?? peers.map(peerTrouble).find((trouble) => trouble !== undefined);
+    if (against === undefined) return found;
+    const { reason, message, by = rest.by } = against;
+    return { ...rest, is: 'blocked', reason, message, by };
+  };
+  return { ...child, look };
 }
 
 /** The Jobs that make them good, and these children, whose Pods are not started or replaced before. */
@@ -69,13 +83,14 @@ export function loggedIn<Spec>(all: readonly Credential<Spec>[], children: reado
   return [...granted(all, children), ...revoked(all, children)];
 }
 
-function jobFor<Spec>({ id, keys, isWanted, at, program }: Credential<Spec>, verb: Verb): Child<Spec> {
+function jobFor<Spec>({ id, keys, isWanted, unless, at, program }: Credential<Spec>, verb: Verb): Child<Spec> {
   const child = job<Spec>({
     id: `${id}-${verb}`,
     // One that revokes would take away the next, too.
     alone: id,
     key: (scope) => {
-      const where = at(scope);
+      const blocked = unless?.(scope);
+      const where = blocked === undefined ? at(scope) : { blocked };
       if (isBlocked(where)) return where;
       const secret = childName(scope, id);
       const digests = keys.map((key) => [key, secretDigest(scope, { secret, key }) ?? ''] as const);

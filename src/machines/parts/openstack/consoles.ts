@@ -2,6 +2,7 @@ import type { Child, Files } from '../../engine/child.ts';
 import { tlsPort } from '../../engine/reached.ts';
 import type { Scope } from '../../engine/scope.ts';
 import type { Ini } from '../../engine/text.ts';
+import { secretDigest } from '../data/secret.ts';
 import { transportOf, transportSecret } from '../data/transport.ts';
 import type { KollaFile } from '../pods/kolla-pod.ts';
 import { httpProbes, type Program } from '../pods/pod-spec.ts';
@@ -99,8 +100,10 @@ const ofQemu = { 'ca-cert.pem': 'ca.crt', 'server-cert.pem': 'tls.crt', 'server-
 
 /** For libvirt: lines of qemu.conf, keys of the Secret `-config`, and where those go. */
 export function screenSecurity(scope: Scope<ConsoleSpec>): { lines: string; files: Files; placed: KollaFile[] } {
-  if (!hasConsoles(scope.cr.spec)) return { lines: '', files: {}, placed: [] };
   const secret = transportOf(scope);
+  // Also when they are wanted no more: a server keeps its screen through a soft reboot.
+  const hadThem = secretDigest(scope, { secret, key: 'tls.key' }) !== undefined;
+  if (!hasConsoles(scope.cr.spec) && !hadThem) return { lines: '', files: {}, placed: [] };
   return {
     lines: 'vnc_tls = 1\nvnc_tls_x509_verify = 1\nvnc_tls_x509_cert_dir = "/etc/pki/libvirt-vnc"\n',
     files: Object.fromEntries(Object.entries(ofQemu).map(([name, key]) => [name, [{ secret, key, as: 'pem' }]])),
