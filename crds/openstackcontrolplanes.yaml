@@ -451,6 +451,13 @@ spec:
                             type: integer
                             minimum: 0
                             maximum: 86400
+                    priorityClassName:
+                      description: PriorityClass of these Pods, but for those on the network of nodes.
+                      type: string
+                      maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
                     storage:
                       description: The volume that holds the data.
                       default: {}
@@ -613,6 +620,13 @@ spec:
                             type: integer
                             minimum: 0
                             maximum: 86400
+                    priorityClassName:
+                      description: PriorityClass of these Pods, but for those on the network of nodes.
+                      type: string
+                      maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
                     storage:
                       description: The volume that holds the data.
                       default: {}
@@ -770,6 +784,13 @@ spec:
                             type: integer
                             minimum: 0
                             maximum: 86400
+                    priorityClassName:
+                      description: PriorityClass of these Pods, but for those on the network of nodes.
+                      type: string
+                      maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
                     deletionPolicy:
                       description: What becomes of its data; what the whole says by default.
                       type: string
@@ -903,6 +924,13 @@ spec:
                             type: integer
                             minimum: 0
                             maximum: 86400
+                    priorityClassName:
+                      description: PriorityClass of these Pods, but for those on the network of nodes.
+                      type: string
+                      maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
                     northboundDBReplicas:
                       default: 1
                       description: Members of the northbound database; 0 stops it and keeps its data.
@@ -1090,6 +1118,13 @@ spec:
                             type: integer
                             minimum: 0
                             maximum: 86400
+                    priorityClassName:
+                      description: PriorityClass of these Pods, but for those on the network of nodes.
+                      type: string
+                      maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
                     database:
                       description: The database user of this service.
                       default: {}
@@ -1320,6 +1355,13 @@ spec:
                             type: integer
                             minimum: 0
                             maximum: 86400
+                    priorityClassName:
+                      description: PriorityClass of these Pods, but for those on the network of nodes.
+                      type: string
+                      maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
                     database:
                       description: The database user of this service.
                       default: {}
@@ -1545,6 +1587,13 @@ spec:
                             type: integer
                             minimum: 0
                             maximum: 86400
+                    priorityClassName:
+                      description: PriorityClass of these Pods, but for those on the network of nodes.
+                      type: string
+                      maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
                     database:
                       description: The database user of this service.
                       default: {}
@@ -1759,6 +1808,13 @@ spec:
                             type: integer
                             minimum: 0
                             maximum: 86400
+                    priorityClassName:
+                      description: PriorityClass of these Pods, but for those on the network of nodes.
+                      type: string
+                      maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
                     database:
                       description: The database user of this service.
                       default: {}
@@ -2016,6 +2072,13 @@ spec:
                             type: integer
                             minimum: 0
                             maximum: 86400
+                    priorityClassName:
+                      description: PriorityClass of these Pods, but for those on the network of nodes.
+                      type: string
+                      maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                          message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
                     database:
                       description: The database user of this service.
                       default: {}

@@ -187,6 +187,13 @@ spec:
                         type: integer
                         minimum: 0
                         maximum: 86400
+                priorityClassName:
+                  description: PriorityClass of these Pods, but for those on the network of nodes.
+                  type: string
+                  maxLength: 63
+                  x-kubernetes-validations:
+                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                      message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
                 mariadbRef:
                   default: mariadb
                   description: Name of the MariaDB in this namespace.

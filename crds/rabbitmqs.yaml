@@ -183,6 +183,13 @@ spec:
                         type: integer
                         minimum: 0
                         maximum: 86400
+                priorityClassName:
+                  description: PriorityClass of these Pods, but for those on the network of nodes.
+                  type: string
+                  maxLength: 63
+                  x-kubernetes-validations:
+                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                      message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
                 storage:
                   description: The volume that holds the data.
                   default: {}

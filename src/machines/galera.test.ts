@@ -33,6 +33,13 @@ describe('A Galera cluster', () => {
     expect(leadsTo()).toBe('proxy');
   });
 
+  it('gives members and proxies the priority that it is told', async () => {
+    await write({ ...cluster, priorityClassName: 'data' });
+    await settled();
+    const pods = cloud.world.api.store.list(Builtin.Pod, 'default');
+    expect(pods).toMatchObject(Array.from({ length: 5 }, () => ({ spec: { priorityClassName: 'data' } })));
+  });
+
   it('has proxies of Kolla where its image has a version of its own, which haproxy has not', async () => {
     await write({ ...cluster, image: 'quay.io/openstack.kolla/mariadb-server:10.11' });
     await settled();

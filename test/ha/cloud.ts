@@ -77,6 +77,7 @@ export async function lose(bound: number, losses: readonly Loss[]): Promise<read
     await pause(Math.max(0, start + long * 1000 - Date.now()));
     await end?.();
     const ready = await readyAgain(600);
+    if (/mariadb|node/.test(what)) expect.soft(await membersWithSessions(), what).toBe(1);
     times.push({ what, start, ready });
     console.log(`  ${what}: ${seconds(start, ready)} s; so far: ${inWords(outages(await replies(cloud, start)))}`);
   }
@@ -96,6 +97,11 @@ export async function lose(bound: number, losses: readonly Loss[]): Promise<read
   expect(changed(before.jobs, (await standing()).jobs).filter((job) => !job.includes('-broker-user-'))).toEqual([]);
   for (const member of [0, 1, 2]) expect(await sql(kept, member), `member ${member}`).toBe(before.data);
   return [...failing];
+}
+
+async function membersWithSessions(): Promise<number> {
+  const ask = `SELECT id FROM information_schema.processlist WHERE user LIKE '${name}%'`;
+  return (await Promise.all([0, 1, 2].map((member) => sql(ask, member)))).filter((ids) => ids !== '').length;
 }
 
 /** Until all that is asked and written has gone well once more. */

@@ -17,8 +17,6 @@ interface Status {
   readyReplicas?: number;
   availableReplicas?: number;
   updatedReplicas?: number;
-  currentRevision?: string;
-  updateRevision?: string;
 }
 
 function isSettled(object: KubeObject): boolean {
@@ -34,7 +32,7 @@ function isSettled(object: KubeObject): boolean {
     case 'Deployment':
       return seen && all(status.replicas, status.updatedReplicas, status.availableReplicas);
     case 'StatefulSet':
-      return seen && all(status.replicas, status.readyReplicas) && status.currentRevision === status.updateRevision;
+      return seen && all(status.replicas, status.readyReplicas, status.updatedReplicas);
     default:
       return seen && says('Ready');
   }

@@ -148,6 +148,9 @@ export const placement = {
     .max(16)
     .optional()
     .describe('Taints that these Pods accept.'),
+  priorityClassName: objectName('a PriorityClass')
+    .optional()
+    .describe('PriorityClass of these Pods, but for those on the network of nodes.'),
 };
 
 function withinLimit(of: 'cpu' | 'memory'): Rule {

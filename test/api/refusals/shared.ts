@@ -514,6 +514,10 @@ export const shared: Readonly<Record<string, Field>> = {
     ],
   ),
   publicEndpoint: endpoint('publicEndpoint'),
+  priorityClassName: text('priorityClassName', 63, 'write the name of a PriorityClass', ['', 'High'], {
+    full: 'cloud-data',
+    edge: 'a'.repeat(63),
+  }),
   consoleEndpoint: endpoint('consoleEndpoint'),
   leastPrivilege: {
     mistakes: [wrong('leastPrivilege', 'yes', 'must be of type boolean: "string"')],

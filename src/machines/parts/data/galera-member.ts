@@ -276,7 +276,8 @@ def run(part, position):
         if state['able']:
             say('able')
         elif rows is None:
-            say('starts' if not was_able else 'does not answer')
+            is_empty = part == 'join' and position['seqno'] is None
+            say('does not answer' if was_able else 'gets a copy of all data from another member' if is_empty else 'starts')
         else:
             say('is being brought up to date' if is_primary or ['wsrep_local_state', '1'] in rows else 'is cut off from most of the others')
         if not state['writer'] and rows is not None:

@@ -24,6 +24,7 @@ export interface Placement {
   readonly resources?: Resources | undefined;
   readonly nodeSelector?: Record<string, string> | undefined;
   readonly tolerations?: readonly object[] | undefined;
+  readonly priorityClassName?: string | undefined;
 }
 
 /** A program in one of Kolla's images, run directly: our own command, no entry script, no root. */
@@ -114,6 +115,9 @@ export function directPod<Spec>(
     ...(program.placement?.tolerations === undefined
       ? {}
       : { tolerations: program.placement.tolerations as V1Toleration[] }),
+    ...(program.placement?.priorityClassName === undefined
+      ? {}
+      : { priorityClassName: program.placement.priorityClassName }),
     containers: [container],
     ...(volumes.length === 0 ? {} : { volumes }),
   };
