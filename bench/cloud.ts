@@ -20,6 +20,8 @@ const { values } = parseArgs({
     runs: { type: 'string', default: '3' },
     /** `HA`: three of all that holds state, and two of each API. */
     availability: { type: 'string' },
+    /** More of the spec, such as `{"tls": {"enabled": true}}`. */
+    spec: { type: 'string', default: '{}' },
   },
 });
 const jobs = [
@@ -127,7 +129,12 @@ async function apply(namespace: string): Promise<void> {
     apiVersion: `${group}/${version}`,
     kind,
     metadata: { namespace, name: 'cloud' },
-    spec: { availability: values.availability, ovnNetwork: {}, nova: { virtType: 'fake' } },
+    spec: {
+      availability: values.availability,
+      ovnNetwork: {},
+      nova: { virtType: 'fake' },
+      ...(JSON.parse(values.spec) as object),
+    },
   });
 }
 

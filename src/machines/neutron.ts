@@ -211,7 +211,7 @@ export const neutron = defineKind(
       Bootstrapped: catalogStep<Spec>(entry),
       NodesReady: nodesStep([metadataAgent<Spec>({ files, unless: missingNetwork })], 'network'),
     },
-    cleanUp: [brokerUserRemoval(), ...cleanUpFor<Spec>()],
+    cleanUp: [...cleanUpFor<Spec>(), brokerUserRemoval()],
     rebase: [acceptedNetworks, otherCatalog],
     conditions: certificateConditions,
     status: (scope) => apiStatusOf(scope, endpoint(scope)),

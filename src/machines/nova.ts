@@ -234,7 +234,7 @@ export const nova = defineKind(
         ],
       },
     },
-    cleanUp: [brokerUserRemoval(), ...cleanUpFor<Spec>()],
+    cleanUp: [...cleanUpFor<Spec>(), brokerUserRemoval()],
     rebase: [acceptedData, otherCatalog],
     conditions: (scope) => [computesAvailable(scope), ...certificateConditions(scope)],
     status: (scope) => ({

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { run } from '../../src/cli/run.ts';
 import { Builtin } from '../../src/kube/object.ts';
 import { systemClock } from '../../src/runtime/system.ts';
+import { anAuthority, signedBy } from '../support/certificates.ts';
 import { cliFor } from '../support/cli.ts';
 import { openBrowser, pageOn, Stage, until } from './stage.ts';
 
@@ -21,6 +22,19 @@ const fault =
     stage.world.faults.begin(name);
     await everything(stage);
   };
+
+const signed =
+  (tls: object, texts?: Readonly<Record<string, string>>) =>
+  async (stage: Stage): Promise<void> => {
+    const metadata = { namespace: 'openstack', name: 'mine' };
+    const data = Object.fromEntries(Object.entries(texts ?? {}).map(([key, text]) => [key, btoa(text)]));
+    if (texts !== undefined)
+      await stage.world
+        .client({ manager: 'kubectl' })
+        .create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, data });
+    await stage.apply('Keystone', 'keystone', { tls });
+  };
+const ended = anAuthority(Date.parse('2020-02-03'));
 
 /** What holds a resource, and the true cause: the object, and what is the matter with it. Of a Keystone unless said. */
 const causes: readonly [
@@ -82,6 +96,26 @@ const causes: readonly [
       await stage.apply('Keystone', 'keystone', { adminPasswordSecretName: 'site-admin' });
     },
     /^Secret\/site-admin.* has no key 'password'/,
+  ],
+  [
+    'an issuer without cert-manager',
+    signed({ issuerRef: { name: 'site' } }),
+    /does not know Certificate of cert-manager/,
+  ],
+  [
+    'an authority that is not there',
+    signed({ caSecretName: 'mine' }),
+    /^Secret\/mine, named in spec\.tls\.caSecretName/,
+  ],
+  [
+    'an authority that is none',
+    signed({ caSecretName: 'mine' }, signedBy(anAuthority(), ['example.org'])),
+    /'CN=member' is no authority/,
+  ],
+  [
+    'an authority that has ended',
+    signed({ caSecretName: 'mine' }, { 'tls.crt': ended.certificate, 'tls.key': ended.key }),
+    /has ended at 2020-02-03/,
   ],
   [
     'a service of a control plane whose image is not there',

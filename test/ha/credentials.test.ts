@@ -1,6 +1,6 @@
 import { beforeAll, expect, it } from 'vitest';
 import { kubectl } from '../node/kubectl.ts';
-import { disturb, rotate, sql } from '../node/life.ts';
+import { disturb, readyAgain, rotate, sql } from '../node/life.ts';
 import { cloud, name } from '../node/whole-cloud.ts';
 import { bringUp, single } from './cloud.ts';
 
@@ -33,7 +33,12 @@ it.each([
   const before = await there();
   await disturb({
     what: `every ${what} rotated`,
-    change: () => Promise.all(of.map((service) => rotate(service, service, what, `${service}-${what}`))),
+    change: async () => {
+      for (const service of of) {
+        await rotate(service, service, what, `${service}-${what}`);
+        await readyAgain(400);
+      }
+    },
     reruns: of.flatMap((service) => ['grant', 'revoke'].map((verb) => `${service}-${what}-${verb}`)),
     mayFail: of.includes('glance') ? [...single, 'server'] : [],
     seconds: 400,

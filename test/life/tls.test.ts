@@ -17,6 +17,8 @@ import { expected, tried } from './ports.ts';
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 /** Glance has one volume, and so one Pod, which is replaced. */
 const doubled = apis.filter((api) => api !== 'glance');
+/** `REPLICAS=1`: a cloud with one Pod of each, beside which the next is started. */
+const replicas = Number(process.env['REPLICAS'] ?? 2);
 const authorities = { first: authority('first'), second: authority('second') };
 const domain = 'tls.example.org';
 let gatewayAuthority: string;
@@ -26,9 +28,9 @@ describe('TLS of the APIs', () => {
   beforeAll(async () => {
     gatewayAuthority = execFileSync('bash', ['cluster/gateway.sh', domain], { encoding: 'utf8' }).trim();
     execFileSync('bash', ['cluster/cert-manager.sh']);
-    const two = Object.fromEntries(doubled.map((api) => [api, { replicas: 2 }]));
+    const two = Object.fromEntries(doubled.map((api) => [api, { replicas }]));
     const endpoints = { public: { domains: [domain], gateway: { name: 'public', namespace: 'gateways' } } };
-    const spec = { ovnNetwork: {}, ...two, nova: { replicas: 2, virtType: 'fake' }, endpoints };
+    const spec = { ovnNetwork: {}, ...two, nova: { replicas, virtType: 'fake' }, endpoints };
     await bringUp(spec, { authority: authorities.first.crt + authorities.second.crt });
     for (const [called, { crt, key }] of Object.entries(authorities)) {
       const metadata = { name: called, namespace: cloud };
@@ -85,6 +87,9 @@ describe('TLS of the APIs', () => {
     }));
 
   it('turns nobody away while they go back', () => turn(null, undefined));
+
+  it('turns nobody away while they go over once more, with the certificates of before still there', () =>
+    turn({ enabled: true, caSecretName: 'first' }, 'Required'));
 });
 
 /** Switches it on or off, until the last API is there. */

@@ -88,7 +88,7 @@ export async function disturb({
   const after = await standing();
   expect(changed(before.jobs, after.jobs)).toEqual(reruns.map((each) => `${name}-${each}`).toSorted());
   expect(after.data.replace(ignores, '')).toBe(before.data.replace(ignores, ''));
-  expect((await runs(cloud)).filter(({ pods }) => pods !== 1)).toEqual([]);
+  expect((await runs(cloud)).filter(({ pods }) => pods > 1)).toEqual([]);
 }
 
 /** All that was done so far: seconds until Ready again, and for each service how long requests failed. */

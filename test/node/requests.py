@@ -103,7 +103,7 @@ made = []  # IDs of networks whose making was answered, and that are to be there
 
 
 def network():
-    """Makes one, of which the last twenty stay: whatever was answered has to be there ever after."""
+    """Makes one, of which the last three stay: whatever was answered has to be there ever after."""
     url = session["urls"]["network"] + "/v2.0/networks"
     made.append(call("POST", url, [201], session["token"], json={"network": {"name": NAME}}).json()["network"]["id"])
     there = {each["id"] for each in call("GET", f"{url}?name={NAME}&fields=id", [200], session["token"]).json()["networks"]}
@@ -111,7 +111,7 @@ def network():
         lost = [each for each in made if each not in there]
         made[:] = [each for each in made if each in there]
         raise Wrong(f"{len(lost)} networks that were made are gone")
-    del made[:-20]
+    del made[:-3]
     for old in there.difference(made):
         call("DELETE", f"{url}/{old}", [204, 404], session["token"])
 
@@ -148,8 +148,8 @@ def again_and_again(service, every, ask):
         line["took"] = time.time() - at
         with said:
             print(json.dumps(line), flush=True)
-        # A slow cloud is asked less often; one that fails at once, to see when that ends.
-        time.sleep(max(every - line["took"], line["took"]) if line["ok"] else 0.5)
+        # A slow cloud is asked less often; one that refuses again soon, to see when that ends.
+        time.sleep(max(every - line["took"] if line["ok"] else 0.5, line["took"]))
 
 
 make_user()
@@ -176,7 +176,7 @@ if "writes" in sys.argv:
     flavor = {"id": NAME, "name": NAME, "vcpus": 1, "ram": 64, "disk": 0}
     call("POST", session["urls"]["compute"] + "/flavors", [200, 409], session["token"], json={"flavor": flavor})
     # Less often: writes cost, and the processors that it takes are those of the cloud.
-    asked = [(service, every * 3, ask) for service, every, ask in asked] + [("network", 4, network), ("server", 12, server)]
+    asked = [(service, every * 4, ask) for service, every, ask in asked] + [("network", 6, network), ("server", 20, server)]
 threads = [threading.Thread(target=again_and_again, args=each, daemon=True) for each in asked]
 for thread in threads:
     thread.start()

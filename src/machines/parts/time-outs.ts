@@ -35,9 +35,19 @@ export function timeOutsFor<Spec>(scope: Scope<Spec>, use: Use): Ini[string] {
   return isCluster(scope, use) ? timeOuts[use].options : {};
 }
 
-/** For `[keystone_authtoken]`, which then asks again. Not by the number of Keystone's Pods: scaling that restarts nobody. */
-export function identityTimeOut<Spec>(scope: Scope<Spec>): Ini[string] {
-  return isCluster(scope, 'database') ? { http_connect_timeout: 15 } : {};
+/** Seconds for which a Memcached that did not answer is done without; 300 by default, however soon it is back. */
+const deadRetry = 30;
+
+/**
+ * For `[keystone_authtoken]`, which then asks again, and `[cache]`, in a cloud that is meant to lose nodes. Not by the number
+ * of Keystone's Pods: scaling that restarts nobody.
+ */
+export function tokenTimeOuts<Spec>(scope: Scope<Spec>): { authtoken?: Ini[string]; cache?: Ini[string] } {
+  if (!isCluster(scope, 'database')) return {};
+  return {
+    authtoken: { http_connect_timeout: 15, memcache_pool_dead_retry: deadRetry },
+    cache: { memcache_dead_retry: deadRetry },
+  };
 }
 
 /** The environment of a Job, which wins over its files: one step of a migration may take an hour. */

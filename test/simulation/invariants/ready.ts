@@ -129,6 +129,7 @@ export function witness(truth: Truth): Witness {
   function jobs(kind: Kind, { metadata: { namespace, name }, ...cr }: KubeObject): string | undefined {
     for (const { id, type } of kind.children) {
       if (type !== Builtin.Job || ifNeeded.includes(id)) continue;
+      if (/-(grant|revoke)$/.test(id) && at(cr, 'spec', 'leastPrivilege') !== true) continue;
       const runs = finished.get(`${namespace}/${kind.declaration.kind.toLowerCase()}/${name}/${id}`) ?? [];
       const last = runs.at(-1);
       if (last === undefined) return `Job ${id} never succeeded`;

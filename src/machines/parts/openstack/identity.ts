@@ -5,7 +5,7 @@ import { stampOf } from '../access/credential.ts';
 import { hasLeastPrivilege } from '../access/least-privilege.ts';
 import type { Unknown } from '../applied.ts';
 import { generated, password } from '../data/secret.ts';
-import { identityTimeOut } from '../time-outs.ts';
+import { tokenTimeOuts } from '../time-outs.ts';
 import { apiOf, urlOf, type ApiOf } from './api.ts';
 import { trustOption } from '../tls/api-tls.ts';
 import { memcachedServer } from './oslo.ts';
@@ -117,6 +117,6 @@ export function authtokenSection<Spec>(scope: Scope<Spec>, user: string, type: s
     memcache_security_strategy: 'ENCRYPT',
     memcache_secret_key: [secretOf(scope, 'cache-key')],
     service_token_roles_required: true,
-    ...identityTimeOut(scope),
+    ...tokenTimeOuts(scope).authtoken,
   };
 }

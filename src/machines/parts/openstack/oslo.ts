@@ -1,6 +1,7 @@
 import type { Scope } from '../../engine/scope.ts';
 import { ini, type Ini, type Text } from '../../engine/text.ts';
 import { connection, type Database } from '../data/database.ts';
+import { tokenTimeOuts } from '../time-outs.ts';
 
 type Section = Ini[string];
 
@@ -38,7 +39,12 @@ export function databaseSection(database: Database, name?: string): Section {
 
 /** `[cache]`, in the Memcached that the resource uses as `cache`. */
 export function cacheSection<Spec>(scope: Scope<Spec>): Section {
-  return { enabled: true, backend: 'oslo_cache.memcache_pool', memcache_servers: memcachedServer(scope) };
+  return {
+    enabled: true,
+    backend: 'oslo_cache.memcache_pool',
+    memcache_servers: memcachedServer(scope),
+    ...tokenTimeOuts(scope).cache,
+  };
 }
 
 export function memcachedServer<Spec>(scope: Scope<Spec>): string {
