@@ -1,5 +1,5 @@
 #!/bin/sh
-# guest.sh BASE.tar OUT.tar  - what nova-libvirt and nova-compute have beyond the root file system that all images share: a layer to lie on it.
+# guest.sh BASE.tar OUT.tar  - what nova-libvirt, nova-compute and the metadata agent have beyond the root file system that all images share: a layer to lie on it.
 # In /usr/share/guest is what a server boots: Debian's kernel, and an initrd that says on its console what it sees.
 set -eu
 here=$(dirname "$0") base=$1 out=$2
