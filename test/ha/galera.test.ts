@@ -45,7 +45,8 @@ it('says who gets a copy', async () => {
       ),
     50,
   );
-  await says(/m-1.*gets a copy of all data/s).finally(() => signal('-CONT'));
+  await says(/m-1.*gets a copy of all data/s);
+  await signal('-CONT');
   await settled(namespace, 'mariadb/m', 3);
 });
 

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Secured } from '../../src/machines/parts/spec.ts';
 import { dump } from '../node/dump.ts';
 import { apply, get, kubectl, list, until } from '../node/kubectl.ts';
-import { disturb, table, type Disturbance } from '../node/life.ts';
+import { disturb, readyAgain, table, type Disturbance } from '../node/life.ts';
 import { cloud, name, verified, verify } from '../node/whole-cloud.ts';
 import { captured } from './capture.ts';
 import { bringUp, patch } from './cloud.ts';
@@ -17,8 +17,6 @@ import { expected, tried } from './ports.ts';
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 /** Glance has one volume, and so one Pod, which is replaced. */
 const doubled = apis.filter((api) => api !== 'glance');
-/** `REPLICAS=1`: a cloud with one Pod of each, beside which the next is started. */
-const replicas = Number(process.env['REPLICAS'] ?? 2);
 const authorities = { first: authority('first'), second: authority('second') };
 const domain = 'tls.example.org';
 let gatewayAuthority: string;
@@ -28,9 +26,9 @@ describe('TLS of the APIs', () => {
   beforeAll(async () => {
     gatewayAuthority = execFileSync('bash', ['cluster/gateway.sh', domain], { encoding: 'utf8' }).trim();
     execFileSync('bash', ['cluster/cert-manager.sh']);
-    const two = Object.fromEntries(doubled.map((api) => [api, { replicas }]));
+    const two = Object.fromEntries(doubled.map((api) => [api, { replicas: 2 }]));
     const endpoints = { public: { domains: [domain], gateway: { name: 'public', namespace: 'gateways' } } };
-    const spec = { ovnNetwork: {}, ...two, nova: { replicas, virtType: 'fake' }, endpoints };
+    const spec = { ovnNetwork: {}, ...two, nova: { replicas: 2, virtType: 'fake' }, endpoints };
     await bringUp(spec, { authority: authorities.first.crt + authorities.second.crt });
     for (const [called, { crt, key }] of Object.entries(authorities)) {
       const metadata = { name: called, namespace: cloud };
@@ -86,7 +84,11 @@ describe('TLS of the APIs', () => {
       change: () => Promise.all(apis.map(renew)),
     }));
 
-  it('turns nobody away while they go back', () => turn(null, undefined));
+  it('turns nobody away while they go back with one Pod each, beside which the next is started', async () => {
+    await patch(Object.fromEntries(doubled.map((api) => [api, { replicas: 1 }])));
+    await readyAgain(180);
+    await turn(null, undefined);
+  });
 
   it('turns nobody away while they go over once more, with the certificates of before still there', () =>
     turn({ enabled: true, caSecretName: 'first' }, 'Required'));

@@ -1,6 +1,6 @@
 import type { Files } from '../../engine/child.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
-import { ini, type Text } from '../../engine/text.ts';
+import { ini, type Ini, type Text } from '../../engine/text.ts';
 import { tlsPort } from '../../engine/reached.ts';
 import { apiCertificateOf } from '../tls/served.ts';
 import { answersPlain, portsOf, tlsDirectory } from '../tls/api-tls.ts';
@@ -81,10 +81,22 @@ const transfers = {
   'chunked-input-limit': 16 * 1024 * 1024,
 };
 
-/** Who is slow to shake hands is waited for a little longer than who is slow to ask. */
-function underTLS(port: number) {
-  const [certificate, key] = ['tls.crt', 'tls.key'].map((file) => `${tlsDirectory}/${file}`);
-  return { 'https-socket': `0.0.0.0:${tlsPort(port)},${certificate},${key}`, 'socket-timeout': 15 };
+/**
+ * A worker shakes hands only when it is free, and gateways wait ten seconds for that. So uwsgi's router does it, a process of
+ * its own; not before transfers, which have threads to spare.
+ */
+function underTLS({ port, transfers: isForTransfers }: Pick<Server, 'port' | 'transfers'>): Ini[string] {
+  const served = `0.0.0.0:${tlsPort(port)},${tlsDirectory}/tls.crt,${tlsDirectory}/tls.key`;
+  if (isForTransfers === true) return { 'https-socket': served };
+  const socket = '/tmp/uwsgi.sock';
+  return {
+    https: served,
+    socket,
+    'http-to': socket,
+    'http-timeout': 600,
+    'http-buffer-size': 65535,
+    'socket-timeout': 15,
+  };
 }
 
 /** uwsgi for one WSGI module. */
@@ -92,7 +104,7 @@ export function uwsgi(part: Omit<Server, keyof Asking>, secured: Secured = {}): 
   return ini({
     uwsgi: {
       ...(answersPlain(secured) ? { 'http-socket': `0.0.0.0:${part.port}` } : {}),
-      ...(secured.tls === undefined ? {} : underTLS(part.port)),
+      ...(secured.tls === undefined ? {} : underTLS(part)),
       module: part.module,
       virtualenv: '/var/lib/kolla/venv',
       master: true,

@@ -45,7 +45,7 @@ it('a new cloud with TLS answers to nothing else, by certificates that all of it
   await cloud.apply('OpenStackControlPlane', 'c', { ...small, tls: { enabled: true } });
   await settled('Required');
   expect(endpointOf('Keystone')).toBe('https://c-keystone-api.default.svc:13000/v3');
-  expect(textOf('c-keystone-config', 'uwsgi.ini')).toMatch(/^https-socket = 0\.0\.0\.0:13000,/m);
+  expect(textOf('c-keystone-config', 'uwsgi.ini')).toMatch(/^https = 0\.0\.0\.0:13000,/m);
   expect(textOf('c-keystone-config', 'uwsgi.ini')).not.toContain('http-socket');
   const nova = textOf('c-nova-config', 'nova.conf');
   expect(nova).not.toContain('http://c-');
