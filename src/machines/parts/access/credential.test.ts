@@ -101,9 +101,10 @@ it('a rotation waits for a broker that is away, so that no Pod starts with a use
   await ready();
   const user = () => urlIn('c-nova-config', 'nova.conf').username;
   const before = user();
-  cloud.world.faults.begin('pod-crash:c-rabbitmq');
+  cloud.world.faults.begin('image-missing:c-rabbitmq-server');
   await cloud.admin.delete(Builtin.Pod, { namespace, name: 'c-rabbitmq-0' });
-  await until(() => why().includes('RabbitMQ'));
+  await cloud.clock.advance(60_000);
+  expect(why()).toContain('RabbitMQ');
   await rotate('broker-user');
   await cloud.clock.advance(120_000);
   expect(user()).toBe(before);
