@@ -42,6 +42,13 @@ def server_hangs(world, pod):
         pod.server.silent_until = world.clock.now + world.random.choice([3, 20, 400])
 
 
+def drops_out(world, pod):
+    """Its server runs on, and speaks to no other any more."""
+    if pod.server and pod.server.can_write():
+        pod.server.is_out = True
+        world.group.changes(3)
+
+
 def is_cut_off(world, pod):
     others = [other for other in world.pods if other is not pod]
     cut(world, [pair for other in others for pair in ((pod.name, other.name), (other.name, pod.name))])

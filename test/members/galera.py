@@ -63,6 +63,7 @@ class Server:
         self.donors = options.get('--wsrep-sst-donor', '').split(',')
         self.position = options.get('--wsrep-start-position')
         self.returncode, self.view, self.primary, self.newest = None, None, None, None
+        self.is_out = False
         self.state, self.is_fed, self.silent_until, self.gone = '1', False, 0, []
         self.clock.after(pod.takes('start'), self.open)
 
@@ -142,7 +143,7 @@ class Server:
         self.group.changes(0.1 if code == 0 else 3)
 
     def reaches(self, other, leaves=False):
-        return other is self or (
+        return other is self or not (self.is_out or other.is_out) and (
             (leaves or self.is_there()) and other.is_there() and self.pod.hears(other.pod) and other.pod.hears(self.pod)
         )
 

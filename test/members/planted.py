@@ -1,5 +1,5 @@
 """Known mistakes: what is replaced in the program's text, and by what disturbances it comes out. The seeds have to find each."""
-from disturbances import all_die, all_leave, dies_unheard, is_cut_off, link_is_cut, server_dies, stands_still
+from disturbances import all_die, all_leave, dies_unheard, drops_out, is_cut_off, link_is_cut, server_dies, stands_still
 
 order = "(-(table[name]['seqno'] or 0), not table[name].get('last'), name)"
 planted = {
@@ -19,6 +19,7 @@ planted = {
         None,
     ),
     'nobody steps down where most are gone': ([('is_needed = cut_off > 30 and', 'is_needed = False and')], None),
+    'one that has dropped out stays out': ([('if left_out == 60', 'if False')], [drops_out]),
     'one that was left alone waits for nobody': ([('(waiting or count() == 1)', 'waiting')], [server_dies]),
     'one takes over without having heard of all': ([('is_first and all_known', 'is_first')], [link_is_cut]),
     'one that comes back is written to again': ([('not any(writer and (since, name) > mine', 'not any((since, name) < mine')], [stands_still]),

@@ -251,8 +251,15 @@ def judge(rows):
     is_first = not any(writer or (since, name) < mine for since, name, writer in rivals)
     # Who takes over has to have heard of everybody that is in the cluster: the one that was written to may be among them.
     all_known = len(others) + 1 >= int(status.get('wsrep_cluster_size', 0))
+    state['size'] = int(status.get('wsrep_cluster_size', 0))
     state.update(able=able, writer=able and not state['leaving'] and (stays or is_first and all_known))
     return is_primary
+
+
+def is_left_out():
+    """Others serve, and are all that their cluster counts: one that is being brought up to date would be counted."""
+    sizes = [peer.get('size') for peer in peers.values() if peer['able']]
+    return set(sizes) == {len(sizes)}
 
 
 def end_sessions(session):
@@ -266,7 +273,7 @@ def end_sessions(session):
 def run(part, position):
     """Until the server ends. Whether it was able to be written to."""
     server = subprocess.Popen([*program, f'--init-file={etc}/init.sql', *options(part, position)])
-    session, was_able, cut_off, silent, ending = Session(server), False, 0, 0, None
+    session, was_able, cut_off, silent, left_out, ending = Session(server), False, 0, 0, 0, None
     state.update(phase='runs')
     while server.poll() is None:
         time.sleep(0.5)
@@ -287,6 +294,10 @@ def run(part, position):
             # Of five seconds each: it never answers again.
             server.kill()
         cut_off = 0 if is_primary or rows is None else cut_off + 1
+        left_out = left_out + 1 if cut_off and is_left_out() else 0
+        if left_out == 60:
+            # Where catching up has failed, Galera leaves the cluster and never asks again, while the server runs on.
+            server.kill()
         waiting = [peer for peer in peers.values() if peer['phase'] == 'waits']
         # Those that were started anew wait to hear where it stands, and it waits for them; or for one that is to be no more.
         is_needed = cut_off > 30 and (waiting or count() == 1) and len(peers) + 1 >= count() and not any(peer['able'] for peer in peers.values())
