@@ -18,6 +18,8 @@ const leadsTo = () => {
   const { selector } = cloud.get(Builtin.Service, 'm')!['spec'] as { selector: Record<string, string> };
   return selector['app.kubernetes.io/component'];
 };
+const loseNodeOf = (name: string) =>
+  cloud.world.faults.begin(`node-lost:${(cloud.get(Builtin.Pod, name)!['spec'] as { nodeName: string }).nodeName}`);
 const cluster = { galeraEnabled: true, replicas: 3 };
 
 beforeEach(async () => {
@@ -144,6 +146,42 @@ describe('A Galera cluster', () => {
     undo[0]?.();
     expect(await cloud.clock.until(() => isAvailable() === 'True', 600_000)).toBe(true);
     undo[1]?.();
+  });
+
+  it('is Available while those by which it grows get their copies', async () => {
+    await write({ ...cluster, replicas: 1 });
+    await settled();
+    cloud.world.behave(({ metadata }) => /^m-[12]$/.test(metadata.name), { neverReady: true });
+    await write(cluster);
+    expect(await cloud.clock.until(() => conditionOf(cr(), 'Available')?.status !== 'True', 300_000)).toBe(false);
+    expect(conditionOf(cr(), 'Ready')?.message).toMatch(/1 of 3 replicas ready;/);
+  });
+
+  it.each([{ image: 'quay.io/openstack.kolla/mariadb-server:2026.1-mine' }, { replicas: 1 }])(
+    'takes no member away for %o while one is on a lost node, whose containers still count as ready',
+    async (change) => {
+      await write(cluster);
+      await settled();
+      loseNodeOf('m-0');
+      await cloud.clock.advance(2_000);
+      expect(conditionOf(cr(), 'Ready')?.message).toMatch(/nobody hears of that node/);
+      log.length = 0;
+      await write({ ...cluster, ...change });
+      await cloud.clock.advance(600_000);
+      expect(log).toEqual([]);
+    },
+  );
+
+  it('names the members without which there is no majority, and what it means to give them up', async () => {
+    await write(cluster);
+    await settled();
+    for (const name of ['m-1', 'm-2']) loseNodeOf(name);
+    // Before they are evicted, and after.
+    for (const ms of [10_000, 600_000]) {
+      await cloud.clock.advance(ms);
+      expect(cr()?.['status']).toMatchObject({ cause: { reason: 'MemberMissing', name: 'm-1', needs: 'Person' } });
+      expect(conditionOf(cr(), 'Ready')?.message).toMatch(/of Pod\/m-1 on Node\/. and Pod\/m-2 .* what only it has/);
+    }
   });
 
   it('comes back as what it was, and never as a single server', async () => {

@@ -88,6 +88,13 @@ export const remedies: Readonly<Record<string, Remedy>> = {
       'Its node does not answer. Only where that is gone for good, delete the Node: the Pod starts elsewhere then. Where the node comes back, two would write to one volume.',
     commands: ['kubectl get nodes', describe],
   },
+  MemberMissing: {
+    isForPeople: true,
+    about:
+      'Bring its node back. Only where that is gone for good, delete the Node, and claim and Pod of the member: what only it had is lost. One that is merely out of sight may still be written to.',
+    commands: ['kubectl get nodes', describe],
+    more: 'availability.md#when-they-do-not-come-back',
+  },
   FailedCreate: {
     isForPeople: true,
     about: 'The cluster lets no Pod in: change the quota, the policy or the webhook that is quoted.',

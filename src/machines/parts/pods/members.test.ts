@@ -6,7 +6,10 @@ type How = 'answers' | 'lost' | 'coming back' | 'has no room';
 
 const statuses: Readonly<Record<How, object>> = {
   answers: { containerStatuses: [{ name: 'server', ready: true, state: { running: {} } }] },
-  lost: { containerStatuses: [{ name: 'server', ready: false, state: { running: {} } }] },
+  lost: {
+    conditions: [{ type: 'Ready', status: 'False', lastTransitionTime: '2030-01-01T00:00:00Z' }],
+    containerStatuses: [{ name: 'server', ready: false, state: { running: {} } }],
+  },
   'coming back': { containerStatuses: [{ name: 'server', ready: false, state: { waiting: {} } }] },
   'has no room': { conditions: [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }] },
 };

@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { ForeignLabel } from '../../engine/annotations.ts';
-import { hasStarted, isReady, timesOf, troubleIn } from './pods.ts';
+import { hasStarted, isReady, isUnheard, timesOf, troubleIn, type Trouble } from './pods.ts';
 import { type Counts, type Rollout, statefulSetState, wantedReplicas } from './rollout.ts';
 
 /**
@@ -28,9 +28,9 @@ export function replicasNow(cluster: Cluster): number {
   const { live, pods, wanted, told, leaving } = cluster;
   const now = live === undefined ? (told() ?? (pods.length || wanted)) : wantedReplicas(live);
   if (now === wanted || now === 0 || wanted === 0) return wanted;
-  if (wanted > now) return isSettled(live, pods, isReady) ? wanted : now;
+  if (wanted > now) return isSettled(live, pods, answers) ? wanted : now;
   const last = memberAt(pods, now - 1);
-  const stays = leaving === 'by itself' && ((told() ?? now) >= now || (last !== undefined && isReady(last)));
+  const stays = leaving === 'by itself' && ((told() ?? now) >= now || (last !== undefined && answers(last)));
   return mayLeave(live, pods, last) && !stays ? now - 1 : now;
 }
 
@@ -55,7 +55,7 @@ function mayLeave(live: KubeObject | undefined, pods: readonly KubeObject[], las
   // One that was lost and comes back has not begun either.
   const isIdle = (pod: KubeObject): boolean => !hasStarted([pod]) && troubleIn([pod]) !== undefined;
   if (last !== undefined && isIdle(last)) return live !== undefined && isSeen(live);
-  return isSettled(live, pods, (pod) => pod === last || isReady(pod) || isIdle(pod));
+  return isSettled(live, pods, (pod) => pod === last || answers(pod) || isIdle(pod));
 }
 
 /** All are there, as they are wanted now, and well. */
@@ -74,6 +74,10 @@ function isSettled(
   );
 }
 
+function answers(pod: KubeObject): boolean {
+  return isReady(pod) && !isUnheard(pod);
+}
+
 function memberAt(pods: readonly KubeObject[], ordinal: number): KubeObject | undefined {
   return pods.find((pod) => ordinalOf(pod) === ordinal);
 }
@@ -81,9 +85,10 @@ function memberAt(pods: readonly KubeObject[], ordinal: number): KubeObject | un
 /** The one to be replaced next, from the last to the first; one that does not answer goes before any that does. */
 export function nextMember(live: KubeObject, pods: readonly KubeObject[]): KubeObject | undefined {
   const old = outdated(live, pods);
-  const away = pods.filter((pod) => !isReady(pod));
+  const away = pods.filter((pod) => !answers(pod));
   if (!isSeen(live) || pods.length < wantedReplicas(live) || away.length > 1) return undefined;
-  if (away.length === 1) return old.find((pod) => pod === away[0]);
+  // One that is out of sight may be the one that is written to.
+  if (away.length === 1) return old.find((pod) => pod === away[0] && !isUnheard(pod));
   return old.toSorted((a, b) => ordinalOf(b) - ordinalOf(a))[0];
 }
 
@@ -97,7 +102,7 @@ export function membersState(live: KubeObject, pods: readonly KubeObject[], want
   const state = statefulSetState(live);
   const { updatedReplicas = 0, readyReplicas = 0 } = (live['status'] ?? {}) as Counts;
   const isOther = wantedReplicas(live) !== wanted;
-  const isMinority = readyReplicas > 0 && readyReplicas * 2 <= wantedReplicas(live);
+  const isMinority = readyReplicas > 0 && !hasMajority(live, pods);
   const message = isMinority ? `${state.message}, which is no majority` : state.message;
   return {
     ...state,
@@ -105,6 +110,25 @@ export function membersState(live: KubeObject, pods: readonly KubeObject[], want
     rolling: !isSeen(live) || isOther || outdated(live, pods).length > 0 || pods.some(isComingUp),
     message: isOther ? `${message}; ${wanted} wanted` : message,
   };
+}
+
+/** Most of them answer. Those by which it grows count once they have joined: until then the others are the cluster. */
+export function hasMajority(live: KubeObject, pods: readonly KubeObject[]): boolean {
+  const { readyReplicas = 0 } = (live['status'] ?? {}) as Counts;
+  const joined = Math.max(0, ...pods.filter((pod) => !isComingUp(pod)).map((pod) => ordinalOf(pod) + 1));
+  return readyReplicas * 2 > Math.min(joined, wantedReplicas(live));
+}
+
+/** Of a cluster without a majority: those on lost nodes, of whom nobody but a person can know whether they come back. */
+export function missingMembers(live: KubeObject, pods: readonly KubeObject[]): Trouble | undefined {
+  const missing = pods.filter(isUnheard).toSorted((a, b) => ordinalOf(a) - ordinalOf(b));
+  const [first] = missing;
+  if (first === undefined) return undefined;
+  const names = missing.map((pod) => `Pod/${pod.metadata.name} on Node/${String(pod['nodeName'])}`);
+  const message =
+    `StatefulSet/${live.metadata.name} has no majority that is known to answer: nobody hears of ${names.join(' and ')}; ` +
+    'it goes on by itself when that ends, and to give a member up loses what only it has';
+  return { reason: 'MemberMissing', message, by: { kind: first.kind, name: first.metadata.name } };
 }
 
 /** How long after it was made a Pod has its first word from its node, at most. */

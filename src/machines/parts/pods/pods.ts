@@ -104,10 +104,17 @@ export function lingering(pods: readonly KubeObject[], now: number): Trouble | n
   return { reason: 'PodLingers', message, by: { kind: Builtin.Pod.kind, name } };
 }
 
-/** The first Pod that runs, and does not answer, or whose node does not. */
+/** Nobody hears of its node: its containers are as they were last told, and it may be dead as well as serving. */
+export function isUnheard(pod: KubeObject): boolean {
+  const ready = statusOf(pod).conditions?.find(({ type }) => type === 'Ready');
+  // A kubelet gives a reason.
+  return ready?.status === 'False' && ready.reason === undefined && isUp(pod);
+}
+
+/** The first Pod that runs, and does not answer, or whose node does not. `uid`: where its probe may say why. */
 export function notReady(
   pods: readonly KubeObject[],
-): (Pick<Trouble, 'message' | 'by'> & { readonly uid: string }) | undefined {
+): (Pick<Trouble, 'message' | 'by'> & { readonly uid?: string }) | undefined {
   const found = newestFirst(pods).find((pod) => {
     const { phase, conditions = [] } = statusOf(pod);
     const isSaid = conditions.some(({ type, status }) => type === 'Ready' && status === 'False');
@@ -115,11 +122,9 @@ export function notReady(
   });
   if (found === undefined) return undefined;
   const { name, uid = '' } = found.metadata;
-  return {
-    uid,
-    message: `Pod/${name} on Node/${String(found['nodeName'])} is not ready`,
-    by: { kind: Builtin.Pod.kind, name },
-  };
+  const message = `Pod/${name} on Node/${String(found['nodeName'])} is not ready`;
+  const by = { kind: Builtin.Pod.kind, name };
+  return isUnheard(found) ? { message: `${message}: nobody hears of that node`, by } : { uid, message, by };
 }
 
 /**
@@ -289,9 +294,12 @@ export function nodesOf(pods: readonly KubeObject[]): string[] {
 
 /** Every program of it answers, and it is not to end. */
 export function isReady(pod: KubeObject): boolean {
+  return isUp(pod) && pod.metadata.deletionTimestamp === undefined;
+}
+
+function isUp(pod: KubeObject): boolean {
   const { containerStatuses = [] } = statusOf(pod);
-  const isUp = containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready === true);
-  return isUp && pod.metadata.deletionTimestamp === undefined;
+  return containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready === true);
 }
 
 /** True once the program of any of these Pods has begun: from then on it may have changed something. */

@@ -7,7 +7,17 @@ import { childName, type Scope, type SecretView } from '../../engine/scope.ts';
 import { deletionOf } from '../deletion-of.ts';
 import { claimSpec, claimToWaitFor, type Storage } from '../data/volume.ts';
 import type { Quantity } from '../spec.ts';
-import { type Cluster, countText, isByHand, membersNow, membersState, nextMember, replicasNow } from './members.ts';
+import {
+  type Cluster,
+  countText,
+  hasMajority,
+  isByHand,
+  membersNow,
+  membersState,
+  missingMembers,
+  nextMember,
+  replicasNow,
+} from './members.ts';
 import { podsOf, stuckPod } from './pods.ts';
 import { type Counts, statefulSetState, wantedReplicas } from './rollout.ts';
 import { workload, type Replicated } from './workload.ts';
@@ -40,23 +50,23 @@ export function statefulSet<Spec>(part: SetPart<Spec>): Child<Spec> {
     ...set,
     look: (scope) => {
       const live = liveSet(scope, part);
+      const pods = podsOf(scope, part.id);
       const found = withMajority(
         withClaims(scope, part, set.nameIn(scope), live, set.look(scope)),
         areMembers(scope) ? live : undefined,
+        pods,
       );
       if (live === undefined || found.is === 'absent' || found.is === 'failed' || found.is === 'blocked') return found;
-      const due =
-        remade(live, part.storage(scope.cr.spec).size, areMembers(scope)) ?? unstuck(live, podsOf(scope, part.id));
+      const due = remade(live, part.storage(scope.cr.spec).size, areMembers(scope)) ?? unstuck(live, pods);
       return due === undefined ? found : { ...found, due };
     },
   };
 }
 
 /** Less than half of a cluster answers, and serves nobody. */
-function withMajority(found: Finding, live: KubeObject | undefined): Finding {
-  const { readyReplicas = 0 } = (live?.['status'] ?? {}) as Counts;
-  const isMinority = live !== undefined && readyReplicas * 2 <= wantedReplicas(live);
-  return isMinority ? { ...found, serves: false } : found;
+function withMajority(found: Finding, live: KubeObject | undefined, pods: readonly KubeObject[]): Finding {
+  if (live === undefined || hasMajority(live, pods)) return found;
+  return { ...found, ...(found.is === 'progressing' ? missingMembers(live, pods) : {}), serves: false };
 }
 
 type Membered<Spec> = Pick<SetPart<Spec>, 'id' | 'suffix' | 'replicas' | 'leaving'>;

@@ -285,13 +285,14 @@ function judge<Spec>(
   }
   // As it comes up that is no news; afterwards it is what somebody looks for.
   const silent = settled ? notReady(pods) : undefined;
-  const cause = silent === undefined ? undefined : scope.lookup.refusal(silent.uid);
+  const cause = silent?.uid === undefined ? undefined : scope.lookup.refusal(silent.uid);
   return {
     is: 'progressing',
     settled,
     reason,
     message: `${at}: ${rollout.message}${silent === undefined ? '' : `; ${silent.message}`}${cause === undefined ? '' : `: ${cause}`}`,
-    ...(silent === undefined ? {} : { by: silent.by, unexplained: { uid: silent.uid, namespace: scope.namespace } }),
+    ...(silent === undefined ? {} : { by: silent.by }),
+    ...(silent?.uid === undefined ? {} : { unexplained: { uid: silent.uid, namespace: scope.namespace } }),
     ...more,
     ...later,
   };
