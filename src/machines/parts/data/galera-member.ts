@@ -325,6 +325,7 @@ if __name__ == '__main__':
     threading.Thread(target=watch, daemon=True).start()
     failures = 0
     while not state['leaving']:
+        say('starts')
         position = find()
         part = agree(position)
         if part is None:

@@ -86,7 +86,8 @@ export const galeraProxies: readonly Child<Galera>[] = [
           readiness: { ...asked('/ready'), periodSeconds: 2, failureThreshold: 3 },
           liveness: { ...asked('/'), periodSeconds: 10, failureThreshold: 3 },
           grace: 40,
-          requests: little,
+          // Every query goes through it.
+          requests: { ...little, cpu: '100m' },
           placement: scope.cr.spec,
         }),
     }),
@@ -152,7 +153,7 @@ export function member(scope: Of): Pick<Program, 'command' | 'env' | 'ports' | '
     ports: { mysql: 3306, galera: 4567, state: port },
     // It may wait for the others, or for a copy of all data, as long as it takes.
     startup: { ...says(''), periodSeconds: 1, failureThreshold: 86_400 },
-    readiness: { ...says(roomAt('/var/lib/mysql')), periodSeconds: 2, failureThreshold: 2 },
+    readiness: { ...says(roomAt('/var/lib/mysql')), periodSeconds: 5, failureThreshold: 1 },
     // What becomes of MariaDB is looked after by the program that starts it.
     liveness: {
       exec: { command: ['sh', '-c', `[ $(($(date +%s) - $(stat -c %Y ${told}))) -lt 60 ]`] },
@@ -172,10 +173,20 @@ export function memberMounts(scope: Of): readonly Mount[] {
 
 const told = '/run/mysqld/state';
 
-/** Fails with the sentence that says what it waits for. */
+/** A kubelet writes 25 Events of a Pod, and from then on one in so many seconds. */
+const eventSeconds = 300;
+
+/**
+ * Fails with the sentence that says what it waits for. Each failure is an Event, by which alone the sentence is known outside:
+ * so it does not fail with the same one again, but waits for the next.
+ */
 function says(besides: string): V1Probe {
-  const script = `said=$(cat ${told} 2>/dev/null || echo 'has not begun'); [ "$said" = able ] || { echo "$said"; exit 1; }\n${besides}`;
-  return { exec: { command: ['sh', '-ec', script] }, timeoutSeconds: 5 };
+  const script = `before=$(cat ${told}.probed 2>/dev/null || true) waited=0
+while said=$(cat ${told} 2>/dev/null || echo 'has not begun'); [ "$said" = "$before" ] && [ $((waited += 1)) -le ${eventSeconds} ]; do sleep 1; done
+[ "$said" = able ] || { echo "$said" | tee ${told}.probed; exit 1; }
+: >${told}.probed
+${besides}`;
+  return { exec: { command: ['sh', '-ec', script] }, timeoutSeconds: 2 * eventSeconds };
 }
 
 function proxies(cr: Galera): number {

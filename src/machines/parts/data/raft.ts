@@ -39,7 +39,7 @@ export function raftMember<Spec>(
   return {
     command: ['bash', '-ec', memberScript(database, isEncrypted)],
     // It may wait for the others as long as it takes.
-    startup: { ...isMember(database), periodSeconds: 1, failureThreshold: 86_400 },
+    startup: { ...isMember(database), periodSeconds: 3, failureThreshold: 86_400 },
     readiness: { ...isMember(database), periodSeconds: 5, failureThreshold: 2 },
   };
 }
