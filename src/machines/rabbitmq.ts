@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { Builtin } from '../kube/object.ts';
+import { quantityValue } from '../kube/quantity.ts';
 import type { Files } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { childName, type Scope } from './engine/scope.ts';
@@ -268,7 +269,7 @@ function files(scope: Scope<Spec>): Files {
         'load_definitions = /etc/rabbitmq/definitions.json',
         'log.console = true',
         'log.file = false',
-        'vm_memory_high_watermark.relative = 0.4',
+        watermark(scope.cr.spec),
         ...(hasCertificate(scope) ? encrypted : []),
         ...(hasCertificate(scope) && hasLeastPrivilege(scope.cr.spec) ? managed : []),
         '',
@@ -287,4 +288,10 @@ function files(scope: Scope<Spec>): Files {
     enabled_plugins: ['[rabbitmq_management,rabbitmq_prometheus].\n'],
     ...(isBrokerCluster(scope.cr.spec) ? brokerFiles() : {}),
   };
+}
+
+/** From there on it takes no messages. A share is of its node's memory: a member with a limit would be killed long before. */
+function watermark(cr: Spec): string {
+  const limit = isBrokerCluster(cr) ? quantityValue(cr.resources?.limits?.['memory']) : undefined;
+  return `vm_memory_high_watermark.${limit === undefined ? 'relative = 0.4' : `absolute = ${Math.floor(limit * 0.6)}`}`;
 }
