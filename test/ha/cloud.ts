@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { installOperator, makeNamespace } from '../node/cloud.ts';
-import { kubectl, until } from '../node/kubectl.ts';
+import { kubectl, until, within } from '../node/kubectl.ts';
 import { changed, kept, makeImage, readyAgain, sql, standing } from '../node/life.ts';
 import {
   asked,
@@ -26,26 +26,43 @@ export const nodes = [2, 3, 4];
 /** They have one Pod, which is away until it is back. */
 export const single: readonly Asked[] = ['glance', 'image bytes'];
 /** A server that is being made where something of Nova dies waits for an answer that never comes, and another one is made. */
-const lostCall = 90;
+const lostCall = 60;
 export const rows: string[] = [];
 
+export const spec = {
+  rabbitmq: { resources: { limits: { memory: '1Gi' } } },
+  ovnNetwork: {},
+  nova: { virtType: 'fake', computeReplicas: 2 },
+};
+
 /** `patience`: how many seconds an answer may take. */
-export async function bringUp(patience: number): Promise<void> {
+export async function bringUp(patience: number, more: object = {}): Promise<void> {
+  await makeRoom();
+  await installOperator();
+  await begin(patience, { ...spec, availability: 'HA', ...more });
+}
+
+export async function makeRoom(): Promise<void> {
   join(...nodes);
   await kubectl(['cordon', 'node1']);
-  await installOperator();
   await makeNamespace(cloud);
+}
+
+/** A cloud, by whichever operator runs, and who asks it. */
+export async function begin(patience: number, wanted: object): Promise<void> {
   const start = Date.now();
-  await applyControlPlane({
-    availability: 'HA',
-    leastPrivilege: true,
-    ovnNetwork: {},
-    nova: { virtType: 'fake', computeReplicas: 2 },
-  });
+  await applyControlPlane(wanted);
   tell(`all is Ready ${seconds(start, await readyAgain(600))} s after it was applied`);
   await makeImage();
-  await stopRequests(cloud);
   await startRequests(cloud, `${name}-keystone`, { nodeName: 'node1', writes: true, patience });
+}
+
+export async function takeDown(): Promise<void> {
+  console.log(rows.join('\n'));
+  await stopRequests(cloud);
+  if (process.env['KEEP_NODE'] !== undefined) return;
+  await kubectl(['uncordon', 'node1']);
+  await kubectl(['delete', 'namespace', cloud, within(180)]);
 }
 
 /** Starts nodes that are off; with `--off` first: their power fails. */
@@ -62,8 +79,8 @@ export interface Loss {
 }
 
 /**
- * One after the other, each when all is Ready again. Nobody may be silent for longer than `bound` seconds at a time; no Job
- * runs anew, and each member has the same rows as before. Resolves to whose requests failed.
+ * One after the other, each when all is Ready again. No request may fail that is begun more than `bound` seconds after the loss;
+ * no Job runs anew, and each member has the same rows as before. Resolves to whose requests failed.
  */
 export async function lose(bound: number, losses: readonly Loss[]): Promise<readonly Asked[]> {
   const before = await standing();
@@ -71,28 +88,33 @@ export async function lose(bound: number, losses: readonly Loss[]): Promise<read
   const failing = new Set<Asked>();
   const times: { what: string; start: number; ready: number }[] = [];
   const first = Date.now();
-  for (const { what, begin, seconds: long = 0, end } of losses) {
+  for (const { what, begin: cause, seconds: long = 0, end } of losses) {
     const start = Date.now();
-    await begin();
+    await cause();
     await pause(Math.max(0, start + long * 1000 - Date.now()));
     await end?.();
     const ready = await readyAgain(600);
     if (/mariadb|node/.test(what)) expect.soft(await membersWithSessions(), what).toBe(1);
     times.push({ what, start, ready });
-    console.log(`  ${what}: ${seconds(start, ready)} s; so far: ${inWords(outages(await replies(cloud, start)))}`);
+    console.log(
+      `  ${what}: ${seconds(start, ready)} s; so far: ${inWords(outages(await replies(cloud, start)), start)}`,
+    );
   }
   await recovered(times.at(-1)?.ready ?? 0);
   const said = await replies(cloud, first);
   for (const [index, { what, start, ready }] of times.entries()) {
     const found = outages(said, start, times[index + 1]?.start);
-    for (const [service, { longest }] of found) {
+    for (const [service, { last }] of found) {
       failing.add(service);
       const most = service === 'server' ? Math.max(bound, lostCall) : bound;
-      if (longest > most * 1000 && !single.includes(service)) lasting.push(`${what}: ${service}`);
+      // Nova asks Glance for the image.
+      const from = service === 'server' ? (found.get('glance')?.to ?? start) : start;
+      if (last - from > most * 1000 && !single.includes(service)) lasting.push(`${what}: ${service}`);
     }
-    tell(`${what}: Ready again after ${seconds(start, ready)} s; ${inWords(found) || 'no request failed'}`);
+    tell(`${what}: Ready again after ${seconds(start, ready)} s; ${inWords(found, start) || 'no request failed'}`);
   }
   expect.soft(lasting).toEqual([]);
+  expect(said.filter(({ error }) => error?.endsWith('are gone'))).toEqual([]);
   // A broker with another volume is told its users again.
   expect(changed(before.jobs, (await standing()).jobs).filter((job) => !job.includes('-broker-user-'))).toEqual([]);
   for (const member of [0, 1, 2]) expect(await sql(kept, member), `member ${member}`).toBe(before.data);
@@ -124,12 +146,13 @@ export function endProcesses(container: string): void {
   }
 }
 
-function inWords(found: ReadonlyMap<Asked, Outage>): string {
+/** Of each: how many failed, and how many seconds after `start` the first and the last of them were begun. */
+export function inWords(found: ReadonlyMap<Asked, Outage>, start: number): string {
   return [...found]
-    .map(([service, { longest, failed, errors }]) => {
-      const long = Number.isFinite(longest) ? `${(longest / 1000).toFixed(0)} s` : 'for good';
-      return `${service} ${long} (${failed}: ${errors.join(', ')})`;
-    })
+    .map(
+      ([service, { from, last, failed, errors }]) =>
+        `${service} ${seconds(start, from)}–${seconds(start, last)} s (${failed}: ${errors.join(', ')})`,
+    )
     .join(', ');
 }
 

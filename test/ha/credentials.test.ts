@@ -1,13 +1,14 @@
-import { beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { kubectl } from '../node/kubectl.ts';
 import { disturb, readyAgain, rotate, sql } from '../node/life.ts';
 import { cloud, name } from '../node/whole-cloud.ts';
-import { bringUp, single } from './cloud.ts';
+import { bringUp, single, takeDown } from './cloud.ts';
 
 /** What services log in with, on a highly available cloud under requests that go on. */
 
 // The new Pods of a whole cloud begin on two processors: slow is no failure here.
-beforeAll(() => bringUp(60));
+beforeAll(() => bringUp(60, { leastPrivilege: true }));
+afterAll(takeDown);
 
 it('has no administrator of the broker but the one whose password no Pod of a service has', async () => {
   const tags = (await table('list_users')).map((line) => line.replace(/^[^_]*\t|_\d{8}T\d{6}Z\t/, ' ').trim());

@@ -1,13 +1,14 @@
 import { execFileSync } from 'node:child_process';
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { leader, operatorNamespace } from '../node/cloud.ts';
+import { leader, operatorNamespace, versions } from '../node/cloud.ts';
 import { dump } from '../node/dump.ts';
 import { get, kubectl, list, until, within } from '../node/kubectl.ts';
 import { crashPod, kept, podsOf, readyAgain, sql, standing } from '../node/life.ts';
 import { stopRequests } from '../node/requests.ts';
 import { cloud, name } from '../node/whole-cloud.ts';
-import { bringUp, endProcesses, join, lose, nodes, recovered, rows, seconds, single, tell } from './cloud.ts';
+import { bringUp, endProcesses, join, lose, nodes, recovered, seconds, single, takeDown, tell } from './cloud.ts';
 
 /** How long nobody may be answered when a node is lost: Kubernetes takes up to 50 s to notice, and its Pods are asked until then. */
 const lostNode = 60;
@@ -15,12 +16,7 @@ const lostProcess = 10;
 const clusters = ['mariadb', 'rabbitmq', 'ovn-nb-db', 'ovn-sb-db'].map((of) => `${name}-${of}`);
 
 beforeAll(() => bringUp(lostProcess));
-afterAll(async () => {
-  console.log(rows.join('\n'));
-  if (process.env['KEEP_NODE'] !== undefined) return;
-  await kubectl(['uncordon', 'node1']);
-  await kubectl(['delete', 'namespace', cloud, within(180)]);
-});
+afterAll(takeDown);
 beforeEach(({ onTestFailed }) => {
   onTestFailed(async () => console.log(await dump([cloud])), 120_000);
 });
@@ -30,6 +26,20 @@ it('has each member of a cluster on a node of its own', async () => {
     const pods = (await list(cloud, 'pods')).filter(({ metadata }) => new RegExp(`^${of}-[0-9]$`).test(metadata.name));
     expect(new Set(pods.map(nodeOf)).size, of).toBe(nodes.length);
   }
+});
+
+it('has brokers that take no more than their limit of memory allows', async () => {
+  const ask = ['rabbitmqctl', 'eval', 'vm_memory_monitor:get_memory_limit().'];
+  expect(Number(await kubectl(['exec', '-n', cloud, `${name}-rabbitmq-1`, '--', ...ask]))).toBe(
+    Math.floor(0.6 * 2 ** 30),
+  );
+});
+
+it('writes nothing at rest', async () => {
+  await readyAgain(60);
+  const before = await versions(cloud);
+  await pause(30_000);
+  expect(await versions(cloud)).toEqual(before);
 });
 
 it('goes on when any one Pod is killed', async () => {
@@ -95,7 +105,7 @@ it('goes on when two nodes that see each other do not reach the API server', asy
   };
   const what = 'node2 and node3 do not reach the API server';
   // Kubernetes takes their Pods out of every Service: an API that has none on the third node is away until they are heard.
-  await lose(120, [{ what, seconds: 120, begin: wall('-I'), end: wall('-D') }]);
+  await lose(120 + lostNode, [{ what, seconds: 120, begin: wall('-I'), end: wall('-D') }]);
 });
 
 it('answers every request while each node is drained', async () => {
@@ -104,7 +114,7 @@ it('answers every request while each node is drained', async () => {
     begin: () => kubectl(['drain', `node${node}`, '--ignore-daemonsets', '--delete-emptydir-data', '--timeout=600s']),
     end: () => kubectl(['uncordon', `node${node}`]),
   });
-  const failed = await lose(lostProcess, nodes.map(drain));
+  const failed = await lose(0, nodes.map(drain));
   // Glance has one volume, and so one Pod; it waits for the node that has that.
   expect(failed.filter((service) => !single.includes(service))).toEqual([]);
 });

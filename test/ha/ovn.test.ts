@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { shown } from '../../src/machines/parts/data/raft.ts';
 import { installOperator, makeNamespace } from '../node/cloud.ts';
 import { apply, get, kubectl, until, within } from '../node/kubectl.ts';
 import { settled } from '../node/members/members.ts';
@@ -26,7 +27,7 @@ it('become clusters with what they have', async () => {
 
 it('go on when any member is killed, and when one has lost its volume', async () => {
   for (const pod of ['o-nb-db-0', 'o-nb-db-1', 'o-nb-db-2']) {
-    await kubectl(['exec', '-n', namespace, pod, '--', 'pkill', '-9', 'ovsdb-server']).catch(() => undefined);
+    await kubectl(['delete', 'pod', '-n', namespace, pod, '--grace-period=1']);
     await network(`without-${pod}`);
     await ready(3);
   }
@@ -50,7 +51,7 @@ async function network(name: string): Promise<void> {
   const status = (await get(namespace, 'ovnnetwork', 'o'))?.['status'] as { northboundDBAddresses: string };
   const ask = (...words: string[]): Promise<string> =>
     kubectl(['exec', '-n', namespace, 'deployment/o-northd', '--', 'ovn-nbctl', ...words]);
-  const at = [`--db=${status.northboundDBAddresses}`, '--timeout=5'];
+  const at = [`--db=${status.northboundDBAddresses}`, '--timeout=5', ...shown()];
   await until(`the network ${name}`, 30, () =>
     ask(...at, '--may-exist', 'ls-add', name).then(
       () => true,

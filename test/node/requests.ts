@@ -25,8 +25,6 @@ export interface Outage {
   /** When the last request that failed was begun. */
   readonly last: number;
   readonly failed: number;
-  /** The longest run of failures, from the first request to the end of the last; not the pause until it asked again. */
-  readonly longest: number;
   readonly errors: readonly string[];
 }
 
@@ -118,13 +116,6 @@ export function outages(said: readonly Reply[], from = 0, to = Infinity): Map<As
       to: Math.max(...failed.map(({ at, took }) => at + took)),
       last: failed.at(-1)?.at ?? first.at,
       failed: failed.length,
-      longest: Math.max(
-        ...failed.map(({ at }) => {
-          const next = own.findIndex((reply) => reply.ok && reply.at > at);
-          const last = own[next - 1];
-          return last === undefined ? Infinity : last.at + last.took - at;
-        }),
-      ),
       errors: [...new Set(failed.map(({ error }) => error ?? ''))],
     });
   }

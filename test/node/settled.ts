@@ -6,7 +6,9 @@ const types = ['openstackcontrolplanes', ...services.map(([type]) => type), 'dep
 
 /** What is not done in the cloud: resources that are not Ready, rollouts and Jobs on their way. */
 export async function unsettled(): Promise<string[]> {
-  const all = await list(cloud, types.join(','));
+  // Asked often, on the processors of the cloud: mostly the control plane tells.
+  const planes = await list(cloud, 'openstackcontrolplanes');
+  const all = planes.every(isSettled) ? await list(cloud, types.join(',')) : planes;
   return all.filter((each) => !isSettled(each)).map(({ kind, metadata }) => `${kind}/${metadata.name}`);
 }
 
