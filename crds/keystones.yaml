@@ -282,6 +282,12 @@ spec:
                         - Optional
                         - Preferred
                         - Required
+                availability:
+                  description: "HA: it gives up on silent members of clusters, and its API asks for more CPU. Single: neither. Default: by whether what it uses is a cluster."
+                  type: string
+                  enum:
+                    - Single
+                    - HA
                 database:
                   description: The database user of this service.
                   default: {}

@@ -307,6 +307,12 @@ spec:
                 leastPrivilege:
                   description: "Pods log in to Keystone by an application credential, and to RabbitMQ as a user of their own; both are rotated without a pause. Default: by the password of their user, and as the administrator."
                   type: boolean
+                availability:
+                  description: "HA: it gives up on silent members of clusters, and its API asks for more CPU. Single: neither. Default: by whether what it uses is a cluster."
+                  type: string
+                  enum:
+                    - Single
+                    - HA
                 database:
                   description: The database user of this service.
                   default: {}

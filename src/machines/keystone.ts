@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { Files } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { childName, type Scope } from './engine/scope.ts';
+import { availability } from './parts/availability.ts';
 import {
   acceptedData,
   contentOf,
@@ -38,7 +39,6 @@ import {
   placement,
   publicEndpoint,
   ref,
-  regionRule,
   release,
   replicas,
   serviceUses,
@@ -49,6 +49,11 @@ import {
 /** `[token]`: seconds that a token is good for, and how much longer services may still fetch it. */
 const lifetime = { expiration: 86_400, allow_expired_window: 172_800 };
 
+export const regionRule = {
+  rule: 'self.region == oldSelf.region',
+  message: 'region cannot be changed, since catalog and clients have its endpoints: write the region that it has',
+};
+
 const spec = z.strictObject({
   replicas: replicas(),
   image: imageField,
@@ -58,6 +63,7 @@ const spec = z.strictObject({
   memcachedRef: ref('Memcached', 'memcached'),
   publicEndpoint,
   tls,
+  availability,
   database,
   region: text(
     64,

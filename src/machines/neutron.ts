@@ -197,7 +197,7 @@ export const neutron = defineKind(
                   ...server,
                   env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },
                   mounts: [...mounts(scope), ...server.mounts],
-                  requests: { memory: '256Mi' },
+                  requests: { ...server.requests, memory: '256Mi' },
                   placement: scope.cr.spec,
                 });
               },

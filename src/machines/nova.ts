@@ -343,7 +343,7 @@ function daemon(id: 'conductor' | 'scheduler'): Child<Spec> {
 function api(id: 'api' | 'metadata', port: number): Child<Spec> {
   const program = (scope: Scope<Spec>) => {
     const server = uwsgiProgram(scope, { directory: '/etc/nova', port, answers: { up: '/' }, ini: serverOf(id) });
-    return { ...server, mounts: [...mounts(scope), ...server.mounts] };
+    return { ...server, ...(id === 'api' ? {} : { requests: {} }), mounts: [...mounts(scope), ...server.mounts] };
   };
   return control(id, program, serverOf(id));
 }

@@ -5,12 +5,13 @@ import { defineKind, type Kind, type Step, type Told } from './engine/kind.ts';
 import { childName, type Scope } from './engine/scope.ts';
 import { storedStatus } from './engine/status/stored.ts';
 import { glance } from './glance.ts';
-import { keystone } from './keystone.ts';
+import { keystone, regionRule } from './keystone.ts';
 import { mariadb } from './mariadb.ts';
 import { memcached } from './memcached.ts';
 import { neutron } from './neutron.ts';
 import { nova } from './nova.ts';
 import { ovnNetwork } from './ovnnetwork.ts';
+import { highlyAvailable } from './parts/availability.ts';
 import { leastPrivilege } from './parts/access/least-privilege.ts';
 import { backendChildren, needsPlain } from './parts/tls/backend-tls.ts';
 import { authority, cloudTLS, securedBy } from './parts/tls/cloud-tls.ts';
@@ -20,7 +21,7 @@ import { publicApis, publicEndpoints } from './parts/openstack/public-spec.ts';
 import { between, inTurn, type Held } from './parts/data/in-turn.ts';
 import { newRelease, releaseSaid, standardRelease, type Imaged } from './parts/data/releases.ts';
 import { blockOf, resource, ruled, standing, standingOf, type ResourcePart } from './parts/resource.ts';
-import { deletionPolicy, networkPolicy, ref, regionRule, release } from './parts/spec.ts';
+import { deletionPolicy, networkPolicy, ref, release } from './parts/spec.ts';
 import { placement } from './placement.ts';
 import { rabbitmq } from './rabbitmq.ts';
 
@@ -38,6 +39,7 @@ const refs = [
   'consoleEndpoint',
   'networkPolicy',
   'leastPrivilege',
+  'availability',
   'tls',
 ];
 const decided: Readonly<Record<string, readonly string[]>> = {
@@ -162,27 +164,16 @@ const highly = (who: string): string => `(has(${who}.availability) && ${who}.ava
 const databases = ['mariadb', 'rabbitmq'].map((each) => `self.${each}.replicas`);
 const ofNetwork = ['north', 'south'].map((each) => `self.ovnNetwork.${each}boundDBReplicas`);
 
-interface Counts {
-  readonly replicas?: number;
-  readonly northboundDBReplicas?: number;
-  readonly southboundDBReplicas?: number;
+function availabilityIn(scope: Scope<Spec>, kind: Kind, field: Field): object {
+  const { availability, [field]: own = {} } = scope.cr.spec;
+  if (availability !== 'HA') return {};
+  return highlyAvailable(kind.declaration.kind, own, (name) => {
+    const other = Object.values(phases)
+      .flat()
+      .find((one) => one.kind.declaration.kind === name);
+    return other && made(scope, other.kind, other.id);
+  });
 }
-
-/** What `availability: HA` makes of a block; a number of replicas that it names stays. */
-const highlyAvailable: Readonly<Partial<Record<Field, (own: Counts) => object>>> = {
-  mariadb: ({ replicas = 3 }) => ({ galeraEnabled: true, replicas }),
-  rabbitmq: ({ replicas = 3 }) => ({ clusterEnabled: true, replicas }),
-  // The 1 is the default of a single one.
-  ovnNetwork: ({ northboundDBReplicas: north = 3, southboundDBReplicas: south = 3 }) => ({
-    enableRaftClustering: true,
-    northboundDBReplicas: north === 1 ? 3 : north,
-    southboundDBReplicas: south === 1 ? 3 : south,
-    northdReplicas: 2,
-  }),
-  ...Object.fromEntries(
-    ['keystone', 'placement', 'neutron', 'nova'].map((api) => [api, ({ replicas = 2 }: Counts) => ({ replicas })]),
-  ),
-};
 
 /** One service of the control plane: its block in the spec, and what the control plane adds to it. */
 function part(
@@ -198,8 +189,7 @@ function part(
     spec: (scope) => {
       const own = scope.cr.spec[field];
       if (own === undefined) return undefined;
-      const { availability, deletionPolicy, networkPolicy, leastPrivilege } = scope.cr.spec;
-      const more = availability === 'HA' ? highlyAvailable[field]?.(own) : {};
+      const { deletionPolicy, networkPolicy, leastPrivilege } = scope.cr.spec;
       const least =
         leastPrivilege === true && 'leastPrivilege' in kind.declaration.spec.shape ? { leastPrivilege } : {};
       const walled = networkPolicy === undefined ? {} : { networkPolicy };
@@ -212,7 +202,7 @@ function part(
         ...secured,
         ...releaseIn(scope, kind, id),
         ...own,
-        ...more,
+        ...availabilityIn(scope, kind, field),
         ...endpointsOf(scope, apis, id),
         ...adds(scope),
       };

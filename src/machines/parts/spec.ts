@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { leastPrivilege } from './access/least-privilege.ts';
+import { availability } from './availability.ts';
 import { quantityValue } from '../../kube/quantity.ts';
 import type { Rule } from '../engine/kind.ts';
 import { releases, standardRelease } from './data/releases.ts';
@@ -367,6 +368,7 @@ export const serviceFields = {
   tls,
   networkPolicy,
   leastPrivilege,
+  availability,
   database,
   deletionPolicy,
 };
@@ -378,11 +380,6 @@ export const databaseRules: readonly Rule[] = [
     message: 'mariadbRef cannot be changed, since the data lies there: write the name that it has',
   },
 ];
-
-export const regionRule: Rule = {
-  rule: 'self.region == oldSelf.region',
-  message: 'region cannot be changed, since catalog and clients have its endpoints: write the region that it has',
-};
 
 /** The peers that those fields name. */
 export const serviceUses = {

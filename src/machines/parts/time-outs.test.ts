@@ -32,6 +32,9 @@ it.each([
     );
     expect(options.filter((option) => files.some((file) => file.includes(option)))).toEqual(expected);
     expect(JSON.stringify(migration()).includes('OS_DATABASE__CONNECTION_PARAMETERS')).toBe(availability === 'HA');
+    expect(JSON.stringify(cloud.get(Builtin.Deployment, 'c-memcached')).includes('unreachable')).toBe(
+      availability === 'HA',
+    );
     operator.kill();
     cloud.world.stop();
   },

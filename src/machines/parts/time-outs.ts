@@ -1,5 +1,6 @@
 import type { Scope } from '../engine/scope.ts';
 import type { Ini } from '../engine/text.ts';
+import { isHighlyAvailable, usesCluster } from './availability.ts';
 
 /**
  * A node that is lost closes no connection: who speaks to a Pod there hears nothing, for a quarter of an hour by the kernel's
@@ -7,52 +8,35 @@ import type { Ini } from '../engine/text.ts';
  * can do.
  */
 const timeOuts = {
-  database: {
-    flag: 'galeraEnabled',
-    options: { connection_parameters: 'connect_timeout=3&read_timeout=20&write_timeout=20' },
-  },
-  messaging: {
-    flag: 'clusterEnabled',
-    options: { heartbeat_timeout_threshold: 15 },
-  },
-  network: {
-    flag: 'enableRaftClustering',
-    // Milliseconds until it asks, and as many for the answer.
-    options: { ovsdb_probe_interval: 10_000 },
-  },
+  database: { connection_parameters: 'connect_timeout=3&read_timeout=20&write_timeout=20' },
+  messaging: { heartbeat_timeout_threshold: 15 },
+  // Milliseconds until it asks, and as many for the answer.
+  network: { ovsdb_probe_interval: 10_000 },
 };
 
-type Use = keyof typeof timeOuts;
-
-function isCluster<Spec>(scope: Scope<Spec>, use: Use): boolean {
-  if (!scope.uses(use)) return false;
-  const spec = (scope.peer(use).object?.['spec'] ?? {}) as Readonly<Record<string, unknown>>;
-  return spec[timeOuts[use].flag] === true;
-}
-
 /** For the section by which a service calls what it uses so. */
-export function timeOutsFor<Spec>(scope: Scope<Spec>, use: Use): Ini[string] {
-  return isCluster(scope, use) ? timeOuts[use].options : {};
+export function timeOutsFor<Spec>(scope: Scope<Spec>, use: keyof typeof timeOuts): Ini[string] {
+  return usesCluster(scope, use) ? timeOuts[use] : {};
 }
 
 /** Seconds for which a Memcached that did not answer is done without; 300 by default, however soon it is back. */
-const deadRetry = 30;
+const deadRetry = 10;
 
 /**
  * For `[keystone_authtoken]`, which then asks again, and `[cache]`, in a cloud that is meant to lose nodes. Not by the number
  * of Keystone's Pods: scaling that restarts nobody.
  */
 export function tokenTimeOuts<Spec>(scope: Scope<Spec>): { authtoken?: Ini[string]; cache?: Ini[string] } {
-  if (!isCluster(scope, 'database')) return {};
+  if (!isHighlyAvailable(scope)) return {};
   return {
-    authtoken: { http_connect_timeout: 15, memcache_pool_dead_retry: deadRetry },
+    authtoken: { http_connect_timeout: 15, memcache_pool_dead_retry: deadRetry, memcache_pool_socket_timeout: 1 },
     cache: { memcache_dead_retry: deadRetry },
   };
 }
 
 /** The environment of a Job, which wins over its files: one step of a migration may take an hour. */
 export function patientVariables<Spec>(scope: Scope<Spec>): Readonly<Record<string, string>> | undefined {
-  if (!isCluster(scope, 'database')) return undefined;
+  if (!usesCluster(scope, 'database')) return undefined;
   const sections = ['DATABASE', 'API_DATABASE', 'PLACEMENT_DATABASE'];
   return Object.fromEntries(sections.map((section) => [`OS_${section}__CONNECTION_PARAMETERS`, 'connect_timeout=10']));
 }

@@ -519,6 +519,7 @@ export const shared: Readonly<Record<string, Field>> = {
     edge: 'a'.repeat(63),
   }),
   consoleEndpoint: endpoint('consoleEndpoint'),
+  availability: choice('availability', ['Single', 'HA']),
   leastPrivilege: {
     mistakes: [wrong('leastPrivilege', 'yes', 'must be of type boolean: "string"')],
     full: true,

@@ -2,6 +2,7 @@ import type { Files } from '../../engine/child.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import { ini, type Ini, type Text } from '../../engine/text.ts';
 import { tlsPort } from '../../engine/reached.ts';
+import { shareOfApi } from '../availability.ts';
 import { apiCertificateOf } from '../tls/served.ts';
 import { answersPlain, portsOf, tlsDirectory } from '../tls/api-tls.ts';
 import type { Secured } from '../spec.ts';
@@ -34,7 +35,9 @@ export interface Answers {
 export function uwsgiProgram<Spec>(
   scope: Scope<Spec>,
   part: { readonly directory: string; readonly port: number; readonly answers: Answers; readonly ini?: string },
-): Pick<Program, 'command' | 'ports' | 'startup' | 'readiness' | 'liveness'> & { readonly mounts: readonly Mount[] } {
+): Pick<Program, 'command' | 'ports' | 'startup' | 'readiness' | 'liveness' | 'requests'> & {
+  readonly mounts: readonly Mount[];
+} {
   const { directory, port, answers, ini: name = 'uwsgi.ini' } = part;
   const secret = childName(scope, 'config');
   const file = (each: string): Mount => ({ at: `${directory}/${each}`, secret, file: each });
@@ -52,6 +55,7 @@ export function uwsgiProgram<Spec>(
       ...(asks ? [...beside, '--route', `^${readyPath}$ setapp:${readyPath}`] : []),
     ],
     ports: portsOf(secured, port),
+    requests: shareOfApi(scope),
     ...probes,
     ...(asks ? asksDatabase(probes) : {}),
     mounts: [
