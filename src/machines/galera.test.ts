@@ -33,13 +33,14 @@ describe('A Galera cluster', () => {
     expect(log).toEqual(['ADDED m-0', 'ADDED m-1', 'ADDED m-2']);
     expect(new Set(members().map((pod) => (pod['spec'] as { nodeName: string }).nodeName)).size).toBe(3);
     expect(leadsTo()).toBe('proxy');
+    expect(cloud.get(Builtin.Service, 'm')?.['spec']).not.toHaveProperty('publishNotReadyAddresses');
   });
 
   it('gives members and proxies the priority that it is told', async () => {
     await write({ ...cluster, priorityClassName: 'data' });
     await settled();
     const pods = cloud.world.api.store.list(Builtin.Pod, 'default');
-    expect(pods).toMatchObject(Array.from({ length: 5 }, () => ({ spec: { priorityClassName: 'data' } })));
+    expect(pods).toMatchObject(Array.from({ length: 6 }, () => ({ spec: { priorityClassName: 'data' } })));
   });
 
   it('has proxies of Kolla where its image has a version of its own, which haproxy has not', async () => {

@@ -123,7 +123,15 @@ export const mariadb = defineKind(
       Deployed: {
         about: 'The server runs with its volume and answers a query.',
         apply: [
-          service<Spec>({ id: 'service', suffix: '', to: servedBy, ports: { mysql: 3306 }, headless: true }),
+          service<Spec>({
+            id: 'service',
+            suffix: '',
+            to: servedBy,
+            ports: { mysql: 3306 },
+            headless: true,
+            // A proxy on a lost node would be tried first for as long as its Pod is there.
+            onlyReady: (scope) => servedBy(scope) === 'proxy',
+          }),
           neverOlder(
             speakingTLS(
               statefulSet<Spec>({

@@ -25,7 +25,7 @@ import { applyControlPlane, cloud, name } from '../node/whole-cloud.ts';
 export const nodes = [2, 3, 4];
 /** They have one Pod, which is away until it is back. */
 export const single: readonly Asked[] = ['glance', 'image bytes'];
-/** A server that is being made where something of Nova dies waits for an answer that never comes, and another one is made. */
+/** So long Nova takes a lost compute for alive and sends servers there, and waits for the answer to a call. */
 const lostCall = 60;
 export const rows: string[] = [];
 
@@ -54,6 +54,11 @@ export async function begin(patience: number, wanted: object): Promise<void> {
   await applyControlPlane(wanted);
   tell(`all is Ready ${seconds(start, await readyAgain(600))} s after it was applied`);
   await makeImage();
+  await ask(patience);
+}
+
+export async function ask(patience: number): Promise<void> {
+  await stopRequests(cloud);
   await startRequests(cloud, `${name}-keystone`, { nodeName: 'node1', writes: true, patience });
 }
 
@@ -80,50 +85,54 @@ export interface Loss {
 
 /**
  * One after the other, each when all is Ready again. No request may fail that is begun more than `bound` seconds after the loss;
- * no Job runs anew, and each member has the same rows as before. Resolves to whose requests failed.
+ * no Job runs anew, and each member has the same rows as before.
  */
-export async function lose(bound: number, losses: readonly Loss[]): Promise<readonly Asked[]> {
+export async function lose(bound: number, losses: readonly Loss[]): Promise<void> {
   const before = await standing();
   const lasting: string[] = [];
-  const failing = new Set<Asked>();
-  const times: { what: string; start: number; ready: number }[] = [];
+  const times: { what: string; start: number; lost: number; ready: number }[] = [];
   const first = Date.now();
   for (const { what, begin: cause, seconds: long = 0, end } of losses) {
     const start = Date.now();
     await cause();
+    const lost = Date.now();
     await pause(Math.max(0, start + long * 1000 - Date.now()));
     await end?.();
     const ready = await readyAgain(600);
     if (/mariadb|node/.test(what)) expect.soft(await membersWithSessions(), what).toBe(1);
-    times.push({ what, start, ready });
+    times.push({ what, start, lost, ready });
     console.log(
       `  ${what}: ${seconds(start, ready)} s; so far: ${inWords(outages(await replies(cloud, start)), start)}`,
     );
   }
   await recovered(times.at(-1)?.ready ?? 0);
   const said = await replies(cloud, first);
-  for (const [index, { what, start, ready }] of times.entries()) {
+  for (const [index, { what, start, lost, ready }] of times.entries()) {
     const found = outages(said, start, times[index + 1]?.start);
     for (const [service, { last }] of found) {
-      failing.add(service);
       const most = service === 'server' ? Math.max(bound, lostCall) : bound;
       // Nova asks Glance for the image.
-      const from = service === 'server' ? (found.get('glance')?.to ?? start) : start;
+      const from = service === 'server' ? Math.max(found.get('glance')?.to ?? 0, lost) : start;
       if (last - from > most * 1000 && !single.includes(service)) lasting.push(`${what}: ${service}`);
     }
-    tell(`${what}: Ready again after ${seconds(start, ready)} s; ${inWords(found, start) || 'no request failed'}`);
+    const meanwhile = said.filter(
+      ({ at, ok, service }) => ok && at >= start && at < ready && !written.some((one) => one === service),
+    );
+    const slowest = seconds(0, Math.max(0, ...meanwhile.map(({ took }) => took)));
+    tell(
+      `${what}: Ready again after ${seconds(start, ready)} s; slowest answer ${slowest} s; ${inWords(found, start) || 'no request failed'}`,
+    );
   }
   expect.soft(lasting).toEqual([]);
   expect(said.filter(({ error }) => error?.endsWith('are gone'))).toEqual([]);
   // A broker with another volume is told its users again.
   expect(changed(before.jobs, (await standing()).jobs).filter((job) => !job.includes('-broker-user-'))).toEqual([]);
   for (const member of [0, 1, 2]) expect(await sql(kept, member), `member ${member}`).toBe(before.data);
-  return [...failing];
 }
 
 async function membersWithSessions(): Promise<number> {
-  const ask = `SELECT id FROM information_schema.processlist WHERE user LIKE '${name}%'`;
-  return (await Promise.all([0, 1, 2].map((member) => sql(ask, member)))).filter((ids) => ids !== '').length;
+  const query = `SELECT id FROM information_schema.processlist WHERE user LIKE '${name}%'`;
+  return (await Promise.all([0, 1, 2].map((member) => sql(query, member)))).filter((ids) => ids !== '').length;
 }
 
 /** Until all that is asked and written has gone well once more. */

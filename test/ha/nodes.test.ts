@@ -8,7 +8,7 @@ import { get, kubectl, list, until, within } from '../node/kubectl.ts';
 import { crashPod, kept, podsOf, readyAgain, sql, standing } from '../node/life.ts';
 import { stopRequests } from '../node/requests.ts';
 import { cloud, name } from '../node/whole-cloud.ts';
-import { bringUp, endProcesses, join, lose, nodes, recovered, seconds, single, takeDown, tell } from './cloud.ts';
+import { ask, bringUp, endProcesses, join, lose, nodes, recovered, seconds, takeDown, tell } from './cloud.ts';
 
 /** How long nobody may be answered when a node is lost: Kubernetes takes up to 50 s to notice, and its Pods are asked until then. */
 const lostNode = 60;
@@ -29,8 +29,8 @@ it('has each member of a cluster on a node of its own', async () => {
 });
 
 it('has brokers that take no more than their limit of memory allows', async () => {
-  const ask = ['rabbitmqctl', 'eval', 'vm_memory_monitor:get_memory_limit().'];
-  expect(Number(await kubectl(['exec', '-n', cloud, `${name}-rabbitmq-1`, '--', ...ask]))).toBe(
+  const query = ['rabbitmqctl', 'eval', 'vm_memory_monitor:get_memory_limit().'];
+  expect(Number(await kubectl(['exec', '-n', cloud, `${name}-rabbitmq-1`, '--', ...query]))).toBe(
     Math.floor(0.6 * 2 ** 30),
   );
 });
@@ -114,9 +114,9 @@ it('answers every request while each node is drained', async () => {
     begin: () => kubectl(['drain', `node${node}`, '--ignore-daemonsets', '--delete-emptydir-data', '--timeout=600s']),
     end: () => kubectl(['uncordon', `node${node}`]),
   });
-  const failed = await lose(0, nodes.map(drain));
-  // Glance has one volume, and so one Pod; it waits for the node that has that.
-  expect(failed.filter((service) => !single.includes(service))).toEqual([]);
+  // A third of the cloud is loaded anew, on two processors: slow is no failure here.
+  await ask(60);
+  await lose(-Infinity, nodes.map(drain));
 });
 
 it('comes back by itself after all of them had no power at once', async () => {
@@ -139,10 +139,10 @@ it('has on each member the same of all that was written meanwhile', async () => 
     'nova__nova.instances',
     'nova__nova_api.instance_mappings',
   ];
-  const ask = `CHECKSUM TABLE ${tables.map((table) => `${name}_${table}`).join(', ')}`;
+  const query = `CHECKSUM TABLE ${tables.map((table) => `${name}_${table}`).join(', ')}`;
   // The last server may still be on its way.
   const sums = await until('equal checksums', 30, async () => {
-    const all = await Promise.all([0, 1, 2].map((member) => sql(ask, member)));
+    const all = await Promise.all([0, 1, 2].map((member) => sql(query, member)));
     return new Set(all).size === 1 && all[0];
   });
   expect(sums).not.toMatch(/NULL|\t0$/m);

@@ -35,6 +35,9 @@ it.each([
     expect(JSON.stringify(cloud.get(Builtin.Deployment, 'c-memcached')).includes('unreachable')).toBe(
       availability === 'HA',
     );
+    expect(JSON.stringify(cloud.get(Builtin.Deployment, 'c-keystone-api')).includes('tcp_keepalive')).toBe(
+      availability === 'HA',
+    );
     operator.kill();
     cloud.world.stop();
   },

@@ -2,13 +2,16 @@ import type { Scope } from '../engine/scope.ts';
 import type { Ini } from '../engine/text.ts';
 import { isHighlyAvailable, usesCluster } from './availability.ts';
 
+/** Seconds after which the next address of a cluster of MariaDB is tried. */
+export const nextProxy = 1;
+
 /**
  * A node that is lost closes no connection: who speaks to a Pod there hears nothing, for a quarter of an hour by the kernel's
  * rules. So clients give up by themselves where there is another to turn to. Where there is none, waiting is the best they
  * can do.
  */
 const timeOuts = {
-  database: { connection_parameters: 'connect_timeout=3&read_timeout=20&write_timeout=20' },
+  database: { connection_parameters: `connect_timeout=${nextProxy}&read_timeout=20&write_timeout=20` },
   messaging: { heartbeat_timeout_threshold: 15 },
   // Milliseconds until it asks, and as many for the answer.
   network: { ovsdb_probe_interval: 10_000 },
@@ -29,7 +32,7 @@ const deadRetry = 10;
 export function tokenTimeOuts<Spec>(scope: Scope<Spec>): { authtoken?: Ini[string]; cache?: Ini[string] } {
   if (!isHighlyAvailable(scope)) return {};
   return {
-    authtoken: { http_connect_timeout: 15, memcache_pool_dead_retry: deadRetry, memcache_pool_socket_timeout: 1 },
+    authtoken: { http_connect_timeout: 10, memcache_pool_dead_retry: deadRetry, memcache_pool_socket_timeout: 1 },
     cache: { memcache_dead_retry: deadRetry },
   };
 }
@@ -39,4 +42,19 @@ export function patientVariables<Spec>(scope: Scope<Spec>): Readonly<Record<stri
   if (!usesCluster(scope, 'database')) return undefined;
   const sections = ['DATABASE', 'API_DATABASE', 'PLACEMENT_DATABASE'];
   return Object.fromEntries(sections.map((section) => [`OS_${section}__CONNECTION_PARAMETERS`, 'connect_timeout=10']));
+}
+
+/** For a section by which another API is called; one time-out is for the connection and for the answer. */
+export function callTimeOuts<Spec>(scope: Scope<Spec>, seconds: number): Ini[string] {
+  return isHighlyAvailable(scope) ? { timeout: seconds } : {};
+}
+
+/**
+ * For the Pods of services, proxies and members of MariaDB: the kernel finds all idle connections to a lost node dead after
+ * 8 s. Else a request waits for one of each pool after the other, and a transaction from there keeps its locks for two hours.
+ */
+export function keepAlive<Spec>(scope: Scope<Spec>): { sysctls?: { name: string; value: string }[] } {
+  if (!isHighlyAvailable(scope) && (scope.cr.spec as { galeraEnabled?: boolean }).galeraEnabled !== true) return {};
+  const settings = Object.entries({ time: '3', intvl: '1', probes: '5' });
+  return { sysctls: settings.map(([name, value]) => ({ name: `net.ipv4.tcp_keepalive_${name}`, value })) };
 }

@@ -83,7 +83,8 @@ export const galeraProxies: readonly Child<Galera>[] = [
             { at: '/etc/members.crt', secret: transportOf(scope), file: 'ca.crt' },
           ],
           startup: { ...asked('/'), periodSeconds: 1, failureThreshold: 60 },
-          readiness: { ...asked('/ready'), periodSeconds: 2, failureThreshold: 3 },
+          // Not while another takes over: that a name has no address is remembered.
+          readiness: { ...asked('/ready'), periodSeconds: 2, failureThreshold: 15 },
           liveness: { ...asked('/'), periodSeconds: 10, failureThreshold: 3 },
           grace: 40,
           // Every query goes through it.
@@ -189,8 +190,9 @@ ${besides}`;
   return { exec: { command: ['sh', '-ec', script] }, timeoutSeconds: 2 * eventSeconds };
 }
 
+/** Three, so that one is left in sight where two nodes do not reach the API server. */
 function proxies(cr: Galera): number {
-  return isCluster(cr) && cr.replicas > 0 ? Math.min(cr.replicas, 2) : 0;
+  return isCluster(cr) ? Math.min(cr.replicas, 3) : 0;
 }
 
 function proxyImage(scope: Of): string {

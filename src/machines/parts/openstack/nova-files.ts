@@ -6,6 +6,7 @@ import { forgetScript } from '../nodes/nova-hosts.ts';
 import { computeNodeFiles, libvirtSections, type NovaSpec } from '../nodes/nova-node.ts';
 import { has } from '../pods/template.ts';
 import { uwsgiFiles } from '../pods/uwsgi.ts';
+import { callTimeOuts } from '../time-outs.ts';
 import { apiOf, networkUrl, type PublicSpec } from './api.ts';
 import { trustOption } from '../tls/api-tls.ts';
 import { type CatalogEntry, catalogFiles } from './catalog.ts';
@@ -63,14 +64,14 @@ export function novaFiles<Spec extends FilesSpec>(scope: Scope<Spec>, entry: Cat
   const metadataSecret: Text = [
     { secret: metadataSecretOf.nameFor(neutron), key: metadataSecretOf.key, of: `Neutron/${neutron}`, as: 'ini' },
   ];
-  const login = loginSection(scope, entry.name);
+  const login = { ...loginSection(scope, entry.name), ...callTimeOuts(scope, 15) };
   const internal = { valid_interfaces: 'internal' };
   const network = { ...login, ...internal, ...networkGiver(scope) };
   const common: Ini = {
     service_user: { ...login, send_service_user_token: true },
     // As itself everywhere, so that nothing waits for the users of others.
     placement: { ...login, ...internal },
-    glance: { region_name: regionOf(scope), ...internal, ...trustOption(scope) },
+    glance: { region_name: regionOf(scope), ...internal, ...trustOption(scope), ...callTimeOuts(scope, 15) },
     upgrade_levels: { compute: 'auto' },
     ...otherGivers(scope),
     ...messagingSections(scope),
@@ -100,9 +101,11 @@ export function novaFiles<Spec extends FilesSpec>(scope: Scope<Spec>, entry: Cat
         compute_driver: virtType === 'fake' ? 'fake.FakeDriverWithoutFakeNodes' : 'libvirt.LibvirtDriver',
       },
       ...(virtType === 'fake' ? {} : libvirtSections(virtType)),
-      neutron: network,
+      // It makes and binds ports, which may take long, and keeps nobody else waiting.
+      neutron: { ...network, ...callTimeOuts(scope, 120) },
       vnc: screenSection(scope.cr.spec),
       ...common,
+      glance: { ...common['glance'], ...callTimeOuts(scope, 600) },
     }),
     ...(virtType === 'fake' ? chassisFiles(scope) : computeNodeFiles(scope)),
     ...uwsgiFiles(scope, { module: 'nova.wsgi.osapi_compute:application', port: ports.api, conf }, serverOf('api')),

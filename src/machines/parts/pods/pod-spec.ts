@@ -12,6 +12,7 @@ import { selectorFor } from '../../engine/ownership.ts';
 import type { Scope } from '../../engine/scope.ts';
 import { releaseFor, releaseOfPeer, versionInTag, type Imaged } from '../data/releases.ts';
 import type { Quantity } from '../spec.ts';
+import { keepAlive } from '../time-outs.ts';
 import { has } from './template.ts';
 
 /** CPU and memory as users write them. */
@@ -109,6 +110,7 @@ export function directPod<Spec>(
       fsGroup: program.user,
       fsGroupChangePolicy: 'OnRootMismatch',
       seccompProfile: { type: 'RuntimeDefault' },
+      ...(restartPolicy === 'Always' ? keepAlive(scope) : {}),
     },
     ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),
     ...(program.placement?.nodeSelector === undefined ? {} : { nodeSelector: program.placement.nodeSelector }),

@@ -1,4 +1,6 @@
 import type { Scope } from '../../engine/scope.ts';
+import { usesCluster } from '../availability.ts';
+import { nextProxy } from '../time-outs.ts';
 import type { Program } from './pod-spec.ts';
 import { has } from './template.ts';
 
@@ -43,7 +45,7 @@ conf([], default_config_files=['${conf}'], default_config_dirs=[])
 engine = sqlalchemy.create_engine(
     conf['${section}'].connection,
     poolclass=sqlalchemy.pool.NullPool,
-    connect_args={'connect_timeout': 3, 'read_timeout': 3, 'write_timeout': 3},
+    connect_args={'connect_timeout': ${usesCluster(scope, 'database') ? nextProxy : 3}, 'read_timeout': 3, 'write_timeout': 3},
 )
 lost = None
 

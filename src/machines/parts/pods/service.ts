@@ -18,6 +18,8 @@ export function service<Spec>(part: {
   readonly member?: string;
   /** It leads to Pods that are not ready, too. */
   readonly even?: 'not ready';
+  /** Where a headless one is to name only those that are ready. */
+  readonly onlyReady?: (scope: Scope<Spec>) => boolean;
 }): Child<Spec> {
   const to = (scope: Scope<Spec>): string => (typeof part.to === 'string' ? part.to : part.to(scope));
   return applied<Spec>({
@@ -29,7 +31,9 @@ export function service<Spec>(part: {
         ...objectFor(scope, self, part.member === undefined ? to(scope) : self.id),
         spec: {
           ...(part.headless === true ? { clusterIP: 'None' } : {}),
-          ...(part.headless === true || part.even === 'not ready' ? { publishNotReadyAddresses: true } : {}),
+          ...((part.headless === true && part.onlyReady?.(scope) !== true) || part.even === 'not ready'
+            ? { publishNotReadyAddresses: true }
+            : {}),
           selector: {
             ...selectorFor(scope, to(scope)),
             ...(part.member === undefined ? {} : { 'apps.kubernetes.io/pod-index': part.member }),
