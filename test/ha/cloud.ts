@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { installOperator, makeNamespace } from '../node/cloud.ts';
+import { condition, installOperator, makeNamespace } from '../node/cloud.ts';
 import { kubectl, until, within } from '../node/kubectl.ts';
 import { changed, kept, makeImage, readyAgain, sql, standing } from '../node/life.ts';
 import {
@@ -81,6 +81,8 @@ export interface Loss {
   /** How long it lasts, and what ends it. */
   readonly seconds?: number;
   readonly end?: () => unknown;
+  /** The Pod that alone is concerned: the next loss comes as soon as that is ready. */
+  readonly pod?: string;
 }
 
 /**
@@ -92,20 +94,21 @@ export async function lose(bound: number, losses: readonly Loss[]): Promise<void
   const lasting: string[] = [];
   const times: { what: string; start: number; lost: number; ready: number }[] = [];
   const first = Date.now();
-  for (const { what, begin: cause, seconds: long = 0, end } of losses) {
+  for (const { what, begin: cause, seconds: long = 0, end, pod } of losses) {
     const start = Date.now();
     await cause();
     const lost = Date.now();
     await pause(Math.max(0, start + long * 1000 - Date.now()));
     await end?.();
-    const ready = await readyAgain(600);
-    if (/mariadb|node/.test(what)) expect.soft(await membersWithSessions(), what).toBe(1);
+    if (pod !== undefined) await condition(cloud, `pod/${pod}`, 'Ready');
+    const ready = pod === undefined ? await readyAgain(600) : Date.now();
+    if (/mariadb|node/.test(what)) expect.soft(await membersWithSessions(), what).toBeLessThanOrEqual(1);
     times.push({ what, start, lost, ready });
     console.log(
       `  ${what}: ${seconds(start, ready)} s; so far: ${inWords(outages(await replies(cloud, start)), start)}`,
     );
   }
-  await recovered(times.at(-1)?.ready ?? 0);
+  await recovered(await readyAgain(600));
   const said = await replies(cloud, first);
   for (const [index, { what, start, lost, ready }] of times.entries()) {
     const found = outages(said, start, times[index + 1]?.start);

@@ -56,6 +56,7 @@ it('goes on when the process of any one container is killed', async () => {
       const spec = (await get(cloud, 'pod', pod))?.['spec'] as { containers: { name: string }[] } | undefined;
       return (spec?.containers ?? []).map((container) => ({
         what: `${container.name} of ${pod} crashed`,
+        pod,
         begin: () => crashPod(pod, container.name, endProcesses),
       }));
     }),

@@ -241,6 +241,9 @@ frontend health
 listen mariadb
     mode tcp
     bind :3306
+    # Who comes while another member takes over is kept waiting, not turned away.
+    tcp-request inspect-delay 3s
+    tcp-request content accept if { nbsrv(mariadb) gt 0 } || WAIT_END
     option clitcpka
     option srvtcpka
     option httpchk GET /writer
