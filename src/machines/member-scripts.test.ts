@@ -100,7 +100,7 @@ rabbitmqctl() {
       echo '"disk_nodes":[rabbit@x-0,rabbit@x-1,rabbit@x-2],"running_nodes":['"$running]";;
   esac
 }
-${String(brokerFiles()['start.sh']?.[0] as string)}`;
+${brokerFiles()['start.sh']?.[0] as string}`;
 
 /** Of two that are to stay: the third leaves while both answer, and is forgotten only once its Pod is gone. */
 function shrinking({ own, all }: Situation): string[] {

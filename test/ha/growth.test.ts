@@ -23,7 +23,11 @@ beforeAll(async () => {
     namespace: operatorNamespace,
   });
   await old.start();
-  await begin(10, spec).finally(() => old.stop());
+  try {
+    await begin(10, spec);
+  } finally {
+    await old.stop();
+  }
 });
 afterAll(takeDown);
 
