@@ -89,7 +89,7 @@ ovs-appctl() {
 ${raftMember(database, true).command.at(-1)}`;
 
 const broker = `connect() { [[ $1 = *127.0.0.1* ]] || is "$1" member; }
-rabbitmq-queues() { :; }
+rabbitmq-queues() { [ $2 != grow ] || did 'take queues'; }
 rabbitmqctl() {
   local said=$* running=
   case $said in
@@ -126,7 +126,10 @@ describe.each([
   {
     who: 'A broker',
     script: broker,
-    empty: (own: number, others: Situation['all']) => (others.includes('member') ? [`forget ${own}`] : []),
+    empty: (own: number, others: Situation['all']) => [
+      ...(others.includes('member') ? [`forget ${own}`] : []),
+      'take queues',
+    ],
     planted: [
       ['forgets the wrong broker', '[ "$i" -ge "$1" ]', '[ "$i" -lt "$1" ]'],
       ['has itself forgotten though it has its data', '[ ! -d "$data" ] && [ $i', '[ $i'],

@@ -11,6 +11,7 @@ import {
   brokerNames,
   brokers,
   brokerSecrets,
+  hasQueues,
   isBrokerCluster,
 } from './parts/data/broker-cluster.ts';
 import { hasLeastPrivilege, leastPrivilege } from './parts/access/least-privilege.ts';
@@ -171,7 +172,9 @@ export const rabbitmq = defineKind(
                     ],
                     // It listens once all else of it is up, and says nothing of connections without a word.
                     startup: { ...listens, periodSeconds: 1, failureThreshold: 300 },
-                    readiness: has(scope, 'tells what is full') ? takesMessages : { ...listens, periodSeconds: 5 },
+                    readiness: has(scope, 'tells what is full')
+                      ? takesMessages(scope.cr.spec)
+                      : { ...listens, periodSeconds: 5 },
                     // This starts an Erlang of its own, which takes long where processors are scarce; so it is asked seldom.
                     liveness: {
                       exec: { command: ['rabbitmq-diagnostics', '--quiet', 'ping'] },
@@ -202,12 +205,12 @@ export const rabbitmq = defineKind(
  * With an alarm, the broker stands still for everybody who sends. Its metrics tell, which cost next to nothing; its own
  * tools would begin an Erlang each time.
  */
-const takesMessages = {
+const takesMessages = (cr: Spec) => ({
   exec: {
     command: [
       'bash',
       '-ec',
-      `exec 3<>/dev/tcp/127.0.0.1/${amqpPort}
+      `${isBrokerCluster(cr) ? hasQueues : ''}exec 3<>/dev/tcp/127.0.0.1/${amqpPort}
 exec 4<>/dev/tcp/127.0.0.1/15692
 printf 'GET /metrics HTTP/1.0\\r\\n\\r\\n' >&4
 alarms=$(timeout 4 grep -oE '^rabbitmq_alarms_[a-z_]+ 1' <&4 || [ $? = 1 ])
@@ -220,7 +223,7 @@ ${roomAt('/var/lib/rabbitmq')}`,
   },
   periodSeconds: 10,
   timeoutSeconds: 5,
-};
+});
 
 function environment(scope: Scope<Spec>): NonNullable<Program['env']> {
   return {

@@ -64,21 +64,24 @@ it('goes on when the process of any one container is killed', async () => {
   await lose(lostProcess, losses.flat());
 });
 
-it('gives each member that has lost its volume another one, with all that is to be in it', async () => {
-  const members = clusters.flatMap((of) => [0, 1, 2].map((ordinal) => `${of}-${ordinal}`));
-  await lose(
-    lostProcess,
-    members.map((member) => ({
-      what: `volume of ${member} lost`,
-      begin: async () => {
-        // Blanks the volumes that were given up before.
-        if (member.endsWith('-0')) join(...nodes);
-        await kubectl(['delete', '-n', cloud, `pvc/data-${member}`, '--wait=false']);
-        await kubectl(['delete', '-n', cloud, `pod/${member}`, within(60)]);
-      },
-    })),
-  );
-});
+it.each(clusters)(
+  'gives each member of %s that has lost its volume another one, with all that is to be in it',
+  async (of) => {
+    const members = [0, 1, 2].map((ordinal) => `${of}-${ordinal}`);
+    await lose(
+      lostProcess,
+      members.map((member) => ({
+        what: `volume of ${member} lost`,
+        begin: async () => {
+          // Blanks the volumes that were given up before.
+          if (member.endsWith('-0')) join(...nodes);
+          await kubectl(['delete', '-n', cloud, `pvc/data-${member}`, '--wait=false']);
+          await kubectl(['delete', '-n', cloud, `pod/${member}`, within(60)]);
+        },
+      })),
+    );
+  },
+);
 
 it('goes on when any node has no power for five minutes, the one of the leading operator, too', async () => {
   const before = await leader();

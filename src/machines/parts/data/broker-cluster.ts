@@ -97,6 +97,11 @@ export function brokerFiles(): Files {
   };
 }
 
+const joining = '/var/lib/rabbitmq/joining';
+
+/** For a probe. A new member listens before any queue is on it: if the next one were taken away then, queues would have no majority. */
+export const hasQueues = `if [ -e ${joining} ]; then echo 'gets a copy of each queue'; exit 1; fi\n`;
+
 /**
  * The list of members is read by those that have no data yet. One that has lost its volume is a stranger to the others by
  * its own name, until one of them has forgotten it. The last one leaves first, and those that cannot take their leave are
@@ -108,6 +113,7 @@ name=\${HOSTNAME%-*} own=\${HOSTNAME##*-} data=/var/lib/rabbitmq/mnesia/rabbit@$
 count() { cat /etc/rabbitmq-members/count; }
 if [ -e $left ]; then rm -rf "$data" $left; fi
 until [ -d "$data" ] || [ "$own" -lt "$(count)" ]; do sleep 2; done
+[ -d "$data" ] || touch ${joining}
 cat /etc/rabbitmq/rabbitmq.conf /etc/rabbitmq/cluster.conf >/tmp/rabbitmq.conf
 for ((i = 0; i < $(count); i++)); do
   echo "cluster_formation.classic_config.nodes.$((i + 1)) = rabbit@$name-$i" >>/tmp/rabbitmq.conf
@@ -128,7 +134,14 @@ has_only() {
 }
 all_run() { status && [ "$(nodes disk_nodes)" = "$(nodes running_nodes)" ]; }
 (
-  until (exec 3<>/dev/tcp/127.0.0.1/5672) 2>/dev/null; do sleep 5; done
+  until (exec 3<>/dev/tcp/127.0.0.1/5672) 2>/dev/null; do sleep 2; done
+  # Not for ever: a queue that has lost most of its copies takes no other.
+  for _ in 1 2 3 4 5; do
+    [ -e ${joining} ] || break
+    if failed=$(rabbitmq-queues -s grow "rabbit@$HOSTNAME" all --errors-only) && [[ $failed != *error* ]]; then break; fi
+    sleep 3
+  done
+  rm -f ${joining}
   known=
   until [ "$own" -ge "\${known:-5}" ] && all_run; do
     now=$(count)
