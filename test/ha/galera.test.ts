@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, it } from 'vitest';
 import { cluster, kubectl, until, within } from '../node/kubectl.ts';
-import { areEqual, begin, during, grow, killServers, members, namespace } from '../node/members/galera.ts';
+import { areEqual, begin, during, grow, killServers, members, namespace, writing } from '../node/members/galera.ts';
 import { settled } from '../node/members/members.ts';
 import { startPlugin } from '../support/plugin.ts';
 
@@ -9,6 +9,7 @@ import { startPlugin } from '../support/plugin.ts';
 
 beforeAll(async () => {
   await begin();
+  await writing(2);
   await grow();
 });
 afterAll(() => kubectl(['delete', 'namespace', namespace, within(120)]));
