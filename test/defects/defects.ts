@@ -69,7 +69,7 @@ export const defects: readonly Defect[] = [
     in: `${parts}/pods/members.ts`,
     changes: [
       ['|| away.length > 1) return undefined;', ') return undefined;'],
-      ['  if (away.length === 1) return old.find((pod) => pod === away[0]);\n', ''],
+      ['  if (away.length === 1) return old.find((pod) => pod === away[0] && !isUnheard(pod));\n', ''],
     ],
     seenBy: [
       'src/machines/galera.test.ts',
