@@ -11,7 +11,7 @@ import { memcached } from './memcached.ts';
 import { neutron } from './neutron.ts';
 import { nova } from './nova.ts';
 import { ovnNetwork } from './ovnnetwork.ts';
-import { highlyAvailable } from './parts/availability.ts';
+import { highlyAvailable, ofClusters } from './parts/availability.ts';
 import { leastPrivilege } from './parts/access/least-privilege.ts';
 import { backendChildren, needsPlain } from './parts/tls/backend-tls.ts';
 import { authority, cloudTLS, securedBy } from './parts/tls/cloud-tls.ts';
@@ -54,16 +54,16 @@ const services = { keystone, glance, placement, neutron, nova };
 const apis = publicApis(services);
 
 /** Fields that stored blocks have, and of which `availability` decides: no rule speaks of them here. */
-const ofClusters = ['galeraEnabled', 'clusterEnabled', 'enableRaftClustering'];
+const clusterFlags = Object.values(ofClusters);
 
 function block(kind: Kind, more: z.ZodRawShape = {}) {
   const without = decided[kind.declaration.kind] ?? refs;
   const fields = blockOf(kind, without).extend(more);
-  return ruled(fields.default(fields.parse({})), kind, [...without, ...ofClusters]);
+  return ruled(fields.default(fields.parse({})), kind, [...without, ...clusterFlags]);
 }
 
 function optionalBlock(kind: Kind) {
-  return ruled(blockOf(kind, refs).optional(), kind, [...refs, ...ofClusters]);
+  return ruled(blockOf(kind, refs).optional(), kind, [...refs, ...clusterFlags]);
 }
 
 const spec = z.strictObject({

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
 import type { Scope } from '../engine/scope.ts';
-import { peerTrouble } from '../engine/status/peers.ts';
+import { isTroubled } from './data/in-turn.ts';
 
 /** Of a service. */
 export const availability = z
@@ -11,7 +11,8 @@ export const availability = z
     'HA: it gives up on silent members of clusters, and its API asks for more CPU. Single: neither. Default: by whether what it uses is a cluster.',
   );
 
-const ofClusters = { database: 'galeraEnabled', messaging: 'clusterEnabled', network: 'enableRaftClustering' };
+/** The field by which what is used so is a cluster. */
+export const ofClusters = { database: 'galeraEnabled', messaging: 'clusterEnabled', network: 'enableRaftClustering' };
 
 /** Whether what a service uses so is a cluster, and it is to count on that. */
 export function usesCluster<Spec>(scope: Scope<Spec>, use: keyof typeof ofClusters): boolean {
@@ -112,12 +113,9 @@ export function highlyAvailable(kind: string, own: Block, made: (kind: string) =
   const at = there.findIndex(({ live, isTaken }) => live.kind === kind && !isTaken);
   // A service that was not told to wait would follow its database at once.
   const areTold = there.every(({ live, turn, isTaken }) => isTaken || !turn.isTaken(specOf(live), true));
-  const isItsTurn = at < 0 || (areTold && there.slice(0, at).every(({ live, isTaken }) => isTaken && isReady(live)));
+  const isItsTurn =
+    at < 0 || (areTold && there.slice(0, at).every(({ live, isTaken }) => isTaken && !isTroubled(live)));
   return turns[kind]?.[isItsTurn ? 'spec' : 'before'](own) ?? {};
-}
-
-function isReady(object: KubeObject): boolean {
-  return peerTrouble({ kind: object.kind, name: object.metadata.name, object }) === undefined;
 }
 
 function specOf(object: KubeObject | undefined): Readonly<Record<string, unknown>> {

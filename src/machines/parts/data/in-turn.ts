@@ -64,6 +64,7 @@ export function between(
   return { release, wayBack: staying.length === 0 ? back : some };
 }
 
-function isTroubled(object: KubeObject): boolean {
+/** It is not Ready at its present generation. */
+export function isTroubled(object: KubeObject): boolean {
   return peerTrouble({ kind: object.kind, name: object.metadata.name, object }) !== undefined;
 }
