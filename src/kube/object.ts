@@ -66,8 +66,14 @@ export function apiVersionOf(type: ResourceType): string {
 
 /** `deployments.apps`, `secrets`: the name kubectl uses, unique in a cluster. */
 export function resourceName(type: ResourceType): string {
-  return type.group === '' ? type.plural : `${type.plural}.${type.group}`;
+  let name = resourceNames.get(type);
+  if (name === undefined)
+    resourceNames.set(type, (name = type.group === '' ? type.plural : `${type.plural}.${type.group}`));
+  return name;
 }
+
+/** Each read of a cache asks for one. */
+const resourceNames = new WeakMap<ResourceType, string>();
 
 export function refOf(object: KubeObject): ObjectRef {
   const { name, namespace } = object.metadata;

@@ -30,20 +30,17 @@ export const emptyLedger: Ledger = { jobs: {}, settled: {}, digests: {}, volumes
 
 /** Later knowledge wins, entry by entry; an entry `undefined` is taken out. */
 export function learn(ledger: Ledger, ...lessons: readonly Lesson[]): Ledger {
-  let next = ledger;
+  const next = { ...ledger };
   for (const lesson of lessons) {
-    next = {
-      ...next,
-      ...(lesson.owner === undefined ? {} : { owner: lesson.owner }),
-      ...(lesson.dataID === undefined ? {} : { dataID: lesson.dataID }),
-      ...(lesson.release === undefined ? {} : { release: lesson.release }),
-      jobs: merge(next.jobs, lesson.jobs),
-      settled: merge(next.settled, lesson.settled),
-      digests: merge(next.digests, lesson.digests),
-      volumes: merge(next.volumes, lesson.volumes),
-      answers: merge(next.answers, lesson.answers),
-      handled: merge(next.handled, lesson.handled),
-    };
+    if (lesson.owner !== undefined) next.owner = lesson.owner;
+    if (lesson.dataID !== undefined) next.dataID = lesson.dataID;
+    if (lesson.release !== undefined) next.release = lesson.release;
+    next.jobs = merge(next.jobs, lesson.jobs);
+    next.settled = merge(next.settled, lesson.settled);
+    next.digests = merge(next.digests, lesson.digests);
+    next.volumes = merge(next.volumes, lesson.volumes);
+    next.answers = merge(next.answers, lesson.answers);
+    next.handled = merge(next.handled, lesson.handled);
   }
   return next;
 }
@@ -65,7 +62,7 @@ function merge<V>(
   known: Readonly<Record<string, V>>,
   news: Readonly<Record<string, V | undefined>> | undefined,
 ): Readonly<Record<string, V>> {
-  if (news === undefined) return known;
+  if (news === undefined || Object.keys(news).every((name) => news[name] === known[name])) return known;
   const entries = Object.entries({ ...known, ...news }).filter((entry): entry is [string, V] => entry[1] !== undefined);
   return Object.fromEntries(entries);
 }

@@ -21,6 +21,14 @@ const here = digestIn(digest, 'default');
 const value = Buffer.from('hunter2hunter2').toString('base64');
 
 describe('what the cache keeps', () => {
+  it('of what cannot be measured is its name', () => {
+    const toJSON = (): never => {
+      throw new RangeError('too deep');
+    };
+    const kept = slim(Builtin.Service)({ ...object(Builtin.Service, 's', {}), spec: { toJSON } });
+    expect(Object.keys(kept)).toEqual(['apiVersion', 'kind', 'metadata', 'unreadBytes']);
+  });
+
   it('of a Secret is a digest for each key, and nowhere its data', () => {
     const lastApplied = JSON.stringify({ data: { password: value } });
     const secret = object(Builtin.Secret, 's', {

@@ -98,11 +98,17 @@ function slimResource(resource: KubeObject): KubeObject {
 }
 
 function sizeOf(value: unknown): number {
-  return value === undefined ? 0 : JSON.stringify(value).length;
+  try {
+    return value === undefined ? 0 : JSON.stringify(value).length;
+  } catch (error) {
+    // Nested too deep to be measured: one such object is not to end the list of all.
+    if (error instanceof RangeError) return mostSpecBytes + 1;
+    throw error;
+  }
 }
 
 function readable(object: KubeObject): KubeObject {
-  const unreadBytes = JSON.stringify(object).length;
+  const unreadBytes = sizeOf(object);
   if (unreadBytes <= mostBytes) return object;
   const { apiVersion, kind, metadata } = object;
   return { apiVersion, kind, metadata, unreadBytes } satisfies UnreadView;

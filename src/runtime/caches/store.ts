@@ -1,4 +1,5 @@
 import type { KubeObject, ObjectRef } from '../../kube/object.ts';
+import { shared } from './sharing.ts';
 
 /**
  * What we know of the objects of one (type, selector): fed by one reflector, read by everybody.
@@ -25,6 +26,8 @@ export class Store<T extends KubeObject = KubeObject> {
   #reached = '0';
   /** The sequence went back, and no list is complete since. */
   #isDoubtful = false;
+  /** What was taken in last, with which the next has most in common. */
+  #last: T | undefined;
 
   constructor(options: StoreOptions<T> = {}) {
     this.slim = options.transform ?? stripNoise;
@@ -182,10 +185,11 @@ export class Store<T extends KubeObject = KubeObject> {
     else this.#put(key, kept, origin);
   }
 
-  #put(key: string, object: T, origin: ChangeOrigin): void {
-    if (this.#isKnown(key, object)) return;
+  #put(key: string, told: T, origin: ChangeOrigin): void {
+    if (this.#isKnown(key, told)) return;
     const old = this.#objects.get(key);
-    if (old === undefined && !this.#hasRoom(object)) return;
+    if (old === undefined && !this.#hasRoom(told)) return;
+    const object = (this.#last = shared(told, old, this.#last));
     if (old !== undefined) this.#unindex(key, old);
     this.#objects.set(key, object);
     for (const index of this.#indexes) {

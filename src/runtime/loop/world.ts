@@ -195,17 +195,22 @@ function tooLarge({ unreadBytes }: Partial<UnreadView>): string | undefined {
   return `spec: it is ${is} KiB large, and none above ${most} KiB is read: take options out of extraConfig`;
 }
 
-const parsedSpecs = new WeakMap<KubeObject, Resource<unknown> | string>();
+/** By the spec, which the cache keeps from one status to the next, and shares among resources of a kind that have the same. */
+const parsedSpecs = new WeakMap<object, { readonly kind: Kind; readonly spec: object | string }>();
 
 /** The resource with its spec checked and defaulted, or what is wrong with it. */
 export function parse(kind: Kind, cr: KubeObject): Resource<unknown> | string {
-  let parsed = parsedSpecs.get(cr) ?? tooLarge(cr);
-  if (parsed === undefined) {
-    const result = kind.declaration.spec.safeParse(cr['spec'] ?? {});
-    parsed = result.success
-      ? ({ ...cr, spec: result.data } as Resource<unknown>)
-      : result.error.issues.map((issue) => `${['spec', ...issue.path].join('.')}: ${issue.message}`).join('; ');
-    parsedSpecs.set(cr, parsed);
-  }
-  return parsed;
+  const spec = tooLarge(cr) ?? parsedSpec(kind, cr['spec'] ?? {});
+  return typeof spec === 'string' ? spec : ({ ...cr, spec } as Resource<unknown>);
+}
+
+function parsedSpec(kind: Kind, said: object): object | string {
+  const known = parsedSpecs.get(said);
+  if (known?.kind === kind) return known.spec;
+  const { data, error } = kind.declaration.spec.safeParse(said);
+  const spec =
+    error?.issues.map(({ path, message }) => `${['spec', ...path].join('.')}: ${message}`).join('; ') ??
+    (data as object);
+  if (typeof said === 'object') parsedSpecs.set(said, { kind, spec });
+  return spec;
 }
