@@ -2,26 +2,28 @@
  * `npm run bench:cloud`: whole control planes on a real API server with simulated nodes, beside the budgets of the
  * design: time, requests, writes, CPU, memory. Printed, never asserted: machines are shared and noisy.
  */
-import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { HttpKubeClient } from '../src/runtime/client/client.ts';
-import { loadKubeConfig } from '../src/runtime/client/config.ts';
-import { systemClock as clock } from '../src/runtime/system.ts';
-import { Builtin, type KubeObject } from '../src/kube/object.ts';
 import { openStackControlPlane } from '../src/machines/openstackcontrolplane.ts';
+import { systemClock as clock } from '../src/runtime/system.ts';
 import { isWrite, OperatorProcess, requests } from '../test/api/operator.ts';
 import { cpuSeconds } from '../test/support/cpu.ts';
 import { shareOf, tellShare } from '../test/support/share.ts';
-import { startRealCluster } from '../test/support/real-cluster.ts';
+import { asInstalled, bringUp, build, idle, makeNamespace, onCluster, synced, wait, type Place } from './place.ts';
 
 const { values } = parseArgs({
   options: {
     clouds: { type: 'string', default: '20' },
     runs: { type: 'string', default: '3' },
-    /** `HA`: three of all that holds state, and two of each API. */
+    /** `HA`: three of all that holds state, and several of each API. */
     availability: { type: 'string' },
     /** More of the spec, such as `{"tls": {"enabled": true}}`. */
     spec: { type: 'string', default: '{}' },
+    /** The tree of another version. */
+    of: { type: 'string', default: '.' },
+    /** For Node, such as `--flag=--cpu-prof`. */
+    flag: { type: 'string', multiple: true, default: [] },
   },
 });
 const jobs = [
@@ -35,41 +37,49 @@ const jobs = [
 ];
 /** Infrastructure; Keystone's three Jobs and its API; Nova's databases, schema, cell, APIs, compute, mapping. */
 const chain = 3 + (4 + 4 + 3 + 4) + (4 + 4 + 4 + 3 + 3 + 4);
-const instant = { 'sim/ready-delay': '0s', 'sim/run-time': '0s' };
 const realistic = {
   'sim/ready-delay': '3s',
   'sim/run-time': '4s',
   ...Object.fromEntries(jobs.map((job) => [`${job}.sim/ready-delay`, '0s'])),
 };
 
-const cluster = startRealCluster('bench-cloud', { nodes: 5 });
-process.env['TEST_KUBECONFIG'] = cluster.kubeconfig;
-process.env['TEST_KUBECTL'] = cluster.kubectl;
-process.env['TEST_AUDIT_LOG'] = cluster.auditLog;
-process.env['TEST_OPERATOR_KUBECONFIG'] = cluster.operatorKubeconfig;
-const client = new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig: cluster.kubeconfig }), { clock });
-// As the image has it, with the heap that the manifest gives it.
-execFileSync(process.execPath, ['scripts/build.ts'], { stdio: 'ignore' });
-const operator = new OperatorProcess(['--max-old-space-size=192', '--max-semi-space-size=4', 'dist/operator.js']);
-const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+build(values.of);
+const operator = new OperatorProcess(asInstalled(values.of, ...values.flag));
 
-try {
-  await operator.start();
-  for (let run = 1; run <= Number(values.runs); run++) await one(`instant-${run}`, instant, 'instant Jobs and Pods', 0);
-  for (let run = 1; run <= Number(values.runs); run++)
-    await one(`slow-${run}`, realistic, `Jobs of 4 s, Pods of 3 s (a chain of ${chain} s)`, chain);
-  await many(Number(values.clouds));
-} finally {
+await onCluster(
+  async (place) => {
+    try {
+      for (let run = 1; run <= Number(values.runs); run++) {
+        await one(place, `instant-${run}`, {}, 'instant Jobs and Pods', 0);
+        await one(place, `slow-${run}`, realistic, `Jobs of 4 s, Pods of 3 s (a chain of ${chain} s)`, chain);
+      }
+      if (Number(values.clouds) > 0) await many(place, Number(values.clouds));
+    } finally {
+      await operator.stop();
+    }
+  },
+  { name: 'bench-cloud', nodes: 5, of: values.of },
+);
+
+/** A process that has compiled nothing yet, and has looked at what there is. */
+async function anew(): Promise<void> {
   await operator.stop();
-  await client.close();
-  cluster.stop();
+  await operator.start();
+  await synced(operator);
+  await idle(operator);
 }
 
-async function one(namespace: string, annotations: Record<string, string>, what: string, waits: number): Promise<void> {
-  await makeNamespace(namespace, annotations);
+async function one(
+  place: Place,
+  namespace: string,
+  delays: Record<string, string>,
+  what: string,
+  waits: number,
+): Promise<void> {
+  await anew();
+  await makeNamespace(place, namespace, delays);
   const [cpu, begun] = [cpuSeconds(operator.pid), clock.monotonic()];
-  await apply(namespace);
-  await until(() => isReady(namespace));
+  await apply(place, [namespace]);
   const seconds = (clock.monotonic() - begun) / 1000;
   await wait(1500);
   const made = requests().filter((request) => request.namespace === namespace);
@@ -79,7 +89,7 @@ async function one(namespace: string, annotations: Record<string, string>, what:
       `${made.filter(isWrite).length} writes, ${made.filter(({ code }) => code >= 400).length} refused; ` +
       `${(cpuSeconds(operator.pid) - cpu).toFixed(2)} CPU-s of the operator`,
   );
-  console.log(`  ${tellShare(shareOf(cluster.auditLog, namespace))}`);
+  console.log(`  ${tellShare(shareOf(place.cluster.auditLog, namespace))}`);
   const counts = new Map<string, number>();
   for (const { verb, resource, subresource } of made) {
     const name = `${verb} ${resource}${subresource === '' ? '' : `/${subresource}`}`;
@@ -91,66 +101,51 @@ async function one(namespace: string, annotations: Record<string, string>, what:
       .map(([name, count]) => `${name} ${count}`)
       .join(', ')}`,
   );
-  await client.delete(Builtin.Namespace, { name: namespace }, { propagationPolicy: 'Background' });
 }
 
-async function many(count: number): Promise<void> {
+async function many(place: Place, count: number): Promise<void> {
   const namespaces = Array.from({ length: count }, (_, index) => `many-${index + 1}`);
-  for (const namespace of namespaces) await makeNamespace(namespace, instant);
+  await anew();
+  for (const namespace of namespaces) await makeNamespace(place, namespace);
+  const others = ['kube-apiserver', 'etcd', 'kube-controller-manager', 'kube-scheduler', 'kwok'].map((name) => {
+    const pid = parseInt(readFileSync(join(place.cluster.dir, 'run', `${name}.pid`), 'utf8'), 10);
+    return { name, pid, cpu: cpuSeconds(pid) };
+  });
+  const each = (pid: number, from: number): string => ((cpuSeconds(pid) - from) / count).toFixed(2);
   const [cpu, begun] = [cpuSeconds(operator.pid), clock.monotonic()];
-  for (const namespace of namespaces) await apply(namespace);
-  await until(async () => (await Promise.all(namespaces.map(isReady))).every(Boolean), 600);
+  await apply(place, namespaces);
   const seconds = (clock.monotonic() - begun) / 1000;
-  const used = cpuSeconds(operator.pid) - cpu;
   console.log(
     `${count} control planes in ${count} namespaces: all Ready after ${seconds.toFixed(1)} s, ` +
-      `${(used / count).toFixed(2)} CPU-s each (budget 0.6); resident ${operator.residentMiB().toFixed(0)} MiB`,
+      `${each(operator.pid, cpu)} CPU-s each (budget 0.6); resident ${operator.residentMiB().toFixed(0)} MiB`,
   );
+  console.log(`  CPU-s each of ${others.map((other) => `${other.name} ${each(other.pid, other.cpu)}`).join(', ')}`);
+  console.log(`  ${fairness(place)}`);
   // What is only told in other words follows within a second or two.
-  for (let seen = -1; seen !== requests().length; await wait(3000)) seen = requests().length;
+  for (let seen = -1; seen !== requests().length; await wait(2500)) seen = requests().length;
   const before = requests().length;
-  await operator.kill();
-  await operator.start();
-  await wait(20_000);
-  console.log(`started again: ${requests().slice(before).filter(isWrite).length} writes in 20 s (budget 0)`);
+  await anew();
+  console.log(`started again: ${requests().slice(before).filter(isWrite).length} writes (budget 0)`);
 }
 
-async function makeNamespace(name: string, annotations: Record<string, string>): Promise<void> {
-  await client.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name, annotations } });
-  await until(async () => {
-    const { items } = await client.list(Builtin.ServiceAccount, { namespace: name });
-    return items.some(({ metadata }) => metadata.name === 'default');
-  });
+/** What API Priority and Fairness did with the requests of service accounts, of which the operator's is the only one here. */
+function fairness({ cluster }: Place): string {
+  const lines = cluster.ask('get', '--raw', '/metrics').split('\n');
+  const [dispatched, rejected, waited] = [
+    'dispatched_requests_total',
+    'rejected_requests_total',
+    'request_wait_duration_seconds_sum',
+  ].map((name) =>
+    lines
+      .filter((line) => line.startsWith(`apiserver_flowcontrol_${name}{`) && line.includes('"service-accounts"'))
+      .reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0),
+  );
+  return `Priority and Fairness: ${dispatched} dispatched, ${rejected} rejected, ${waited?.toFixed(2)} s in queues`;
 }
 
-async function apply(namespace: string): Promise<void> {
-  const { group, version, kind } = openStackControlPlane.type;
-  await client.create(openStackControlPlane.type, {
-    apiVersion: `${group}/${version}`,
-    kind,
-    metadata: { namespace, name: 'cloud' },
-    spec: {
-      availability: values.availability,
-      ovnNetwork: {},
-      nova: { virtType: 'fake' },
-      ...(JSON.parse(values.spec) as object),
-    },
-  });
-}
-
-async function isReady(namespace: string): Promise<boolean> {
-  const cr: KubeObject = await client.get(openStackControlPlane.type, { namespace, name: 'cloud' });
-  const { conditions = [] } = (cr['status'] ?? {}) as { conditions?: { type: string; status: string }[] };
-  return conditions.some(({ type, status }) => type === 'Ready' && status === 'True');
-}
-
-async function until(holds: () => Promise<boolean>, seconds = 180): Promise<void> {
-  const end = clock.monotonic() + seconds * 1000;
-  while (!(await holds())) {
-    if (clock.monotonic() > end) {
-      const show = ['--kubeconfig', cluster.kubeconfig, 'get', 'openstack', '-A'];
-      throw new Error(`not within ${seconds} s\n${execFileSync(cluster.kubectl, show, { encoding: 'utf8' })}`);
-    }
-    await wait(20);
-  }
+function apply(place: Place, namespaces: readonly string[]): Promise<void> {
+  const { availability } = values;
+  const spec = { availability, ovnNetwork: {}, nova: { virtType: 'fake' }, ...(JSON.parse(values.spec) as object) };
+  const clouds = namespaces.map((namespace) => ({ metadata: { namespace, name: 'cloud' }, spec }));
+  return bringUp(place, openStackControlPlane.type, clouds);
 }

@@ -1,6 +1,6 @@
 /**
  * `npm run bench:compare -- REV…`: the figures of `bench:cloud` for several commits, in turns on one machine, as ratios to
- * the first. What the machine does besides falls on all alike. `--rounds 3`, `--clouds 20`.
+ * the first, all by the bench of this tree. What the machine does besides falls on all alike. `--rounds 3`, `--clouds 20`.
  */
 import { execFileSync } from 'node:child_process';
 import { parseArgs } from 'node:util';
@@ -21,6 +21,9 @@ const figures: Readonly<Record<string, RegExp>> = {
   'many clouds: s until all are Ready': /all Ready after ([\d.]+) s/,
   'many clouds: CPU-s each': /all Ready after [\d.]+ s, ([\d.]+) CPU-s each/,
   'many clouds: resident MiB': /resident (\d+) MiB/,
+  'many clouds: API server, CPU-s each': /kube-apiserver ([\d.]+)/,
+  'requests dispatched': /(\d+) dispatched/,
+  'requests rejected': /(\d+) rejected/,
 };
 
 const versions = positionals.map((rev) => {
@@ -29,8 +32,8 @@ const versions = positionals.map((rev) => {
 });
 for (let round = 1; round <= Number(values.rounds); round++) {
   for (const { rev, folder, seen } of versions) {
-    const args = ['bench/cloud.ts', '--runs', '1', '--clouds', values.clouds];
-    const said = execFileSync(process.execPath, args, { cwd: folder, encoding: 'utf8', maxBuffer: 2 ** 26 });
+    const args = ['bench/cloud.ts', '--runs', '1', '--clouds', values.clouds, '--of', folder];
+    const said = execFileSync(process.execPath, args, { encoding: 'utf8', maxBuffer: 2 ** 26 });
     for (const [figure, form] of Object.entries(figures)) {
       const found = Number(form.exec(said)?.[1]);
       if (Number.isNaN(found)) throw new Error(`${rev} does not say '${figure}':\n${said}`);
@@ -51,7 +54,7 @@ for (const figure of Object.keys(figures)) {
   const first = middle(base?.seen.get(figure) ?? []);
   const cells = versions.map(({ rev, seen }) => {
     const all = seen.get(figure) ?? [];
-    const ratio = (middle(all) / first).toFixed(2);
+    const ratio = first === 0 ? '–' : (middle(all) / first).toFixed(2);
     return `${rev} ${middle(all)} (${Math.min(...all)}–${Math.max(...all)}) × ${ratio}`;
   });
   console.log(`${figure.padEnd(36)} ${cells.join('   ')}`);

@@ -1,78 +1,87 @@
 /**
- * `node bench/growth.ts REV…`: how much memory the operator has for each resource, of several commits: Memcacheds without
- * Pods on a real API server, a few and then many, after a collection of garbage. `--counts 200,2000`. Printed, never asserted.
+ * `node bench/growth.ts REV…`: how much memory the operator has for each resource, of several commits: Memcacheds on a real
+ * API server, a few and then many, after a collection of garbage; and how it starts again over them. `--counts 200,2000`,
+ * `--replicas 0`. Printed, never asserted.
  */
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import type { KubeObject } from '../src/kube/object.ts';
 import { memcached } from '../src/machines/memcached.ts';
 import { OperatorProcess } from '../test/api/operator.ts';
+import { cpuSeconds } from '../test/support/cpu.ts';
 import { versionOf } from '../test/versions/version.ts';
-import { makeNamespace, onCluster, wait, type Place } from './place.ts';
+import { asInstalled, bringUp, build, idle, makeNamespace, onCluster, synced, wait, type Place } from './place.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { counts: { type: 'string', default: '200,2000' } },
+  options: { counts: { type: 'string', default: '200,2000' }, replicas: { type: 'string', default: '0' } },
 });
 const counts = values.counts.split(',').map(Number);
-/** As the image has it; told to, it collects all garbage. */
-const flags = ['--max-old-space-size=192', '--max-semi-space-size=4', '--expose-gc'];
-const collects = 'data:text/javascript,process.on("SIGUSR2",()=>{gc();gc()})';
+const replicas = Number(values.replicas);
+/** Kubernetes' controllers compare each Pod with each Service of its namespace. */
+const inNamespace = 100;
+const podsOnNode = 1000;
+/** As plain JavaScript: what reads TypeScript would be in the memory that is measured. */
+const probe = `data:text/javascript,${encodeURIComponent(readFileSync(join(import.meta.dirname, 'probe.ts'), 'utf8'))}`;
 
 for (const rev of positionals.length === 0 ? ['HEAD'] : positionals) {
   const commit = execFileSync('git', ['rev-parse', `${rev}^{commit}`], { encoding: 'utf8' }).trim();
   const { folder } = versionOf(commit, rev);
-  execFileSync(process.execPath, ['scripts/build.ts'], { cwd: folder, stdio: 'ignore' });
-  await onCluster(async (place) => {
-    const operator = new OperatorProcess([...flags, '--import', collects, join(folder, 'dist', 'operator.js')]);
-    await operator.start();
-    await makeNamespace(place, 'many');
-    let [made, before] = [0, await settled(operator)];
-    console.log(`${rev}: ${before.toFixed(1)} MiB with none`);
-    for (const count of counts) {
-      await make(place, made, count);
-      const now = await settled(operator);
-      const each = ((now - before) * 1024) / (count - made);
-      console.log(
-        `${rev}: ${now.toFixed(1)} MiB with ${count}: ${each.toFixed(1)} KiB for each of the last ${count - made}`,
-      );
-      [made, before] = [count, now];
-    }
-    await operator.stop();
-  });
+  build(folder);
+  const operator = new OperatorProcess(asInstalled(folder, '--expose-gc', '--import', probe));
+  const nodes = 1 + Math.ceil((Math.max(...counts) * replicas) / podsOnNode);
+  const tell = (text: string): void => console.log(`${rev}: ${text}`);
+  await onCluster((place) => grow(place, operator, tell).finally(() => operator.stop()), { nodes, of: folder });
 }
 
-/** Resolves when all of them are Ready. */
-async function make({ client }: Place, from: number, to: number): Promise<void> {
-  const { type } = memcached;
-  const apiVersion = `${type.group}/${type.version}`;
-  for (let index = from; index < to; index += 20) {
-    const some = Array.from({ length: Math.min(20, to - index) }, (_, one) => `m${index + one}`);
-    await Promise.all(
-      some.map((name) =>
-        client.create(type, {
-          apiVersion,
-          kind: type.kind,
-          metadata: { namespace: 'many', name },
-          spec: { replicas: 0 },
-        }),
-      ),
+async function grow(place: Place, operator: OperatorProcess, tell: (text: string) => void): Promise<void> {
+  await operator.start();
+  let [made, before] = [0, await settled(operator)];
+  tell(`none: ${before.text}`);
+  for (const count of counts) {
+    const begun = performance.now();
+    await make(place, made, count);
+    const [took, now] = [since(begun), await settled(operator)];
+    const each = (of: 'resident' | 'heap'): string => (((now[of] - before[of]) * 1024) / (count - made)).toFixed(1);
+    tell(
+      `${count} after ${took} s: ${now.text}; ${each('resident')} KiB for each new one, ${each('heap')} of the heap`,
     );
+    [made, before] = [count, now];
   }
-  const isReady = (cr: KubeObject): boolean => {
-    const { conditions = [] } = (cr['status'] ?? {}) as { conditions?: { type: string; status: string }[] };
-    return conditions.some((one) => one.type === 'Ready' && one.status === 'True');
-  };
-  while (!(await client.list(type, { namespace: 'many' })).items.every(isReady)) await wait(2000);
+  for (let round = 0; round < 3; round++) {
+    await operator.stop();
+    await operator.start();
+    const begun = performance.now();
+    await synced(operator);
+    const listed = `listed in ${since(begun)} s, ${cpuSeconds(operator.pid)} CPU-s`;
+    await idle(operator);
+    tell(`started again: ${listed}; looked at all after ${since(begun)} s: ${(await settled(operator)).text}`);
+  }
 }
 
-/** Resident MiB once nothing is to be done any more. */
-async function settled(operator: OperatorProcess): Promise<number> {
-  await wait(5000);
-  for (let times = 0; times < 3; times++) {
-    process.kill(operator.pid, 'SIGUSR2');
-    await wait(1000);
+async function make(place: Place, from: number, to: number): Promise<void> {
+  const resources = [];
+  for (let index = from; index < to; index++) {
+    const namespace = `many-${Math.floor(index / inNamespace)}`;
+    if (index % inNamespace === 0) await makeNamespace(place, namespace);
+    resources.push({ metadata: { namespace, name: `m${index}` }, spec: { replicas } });
   }
-  return operator.residentMiB();
+  await bringUp(place, memcached.type, resources, 50);
+}
+
+/** MiB once nothing is to be done any more. */
+async function settled(operator: OperatorProcess): Promise<{ resident: number; heap: number; text: string }> {
+  await idle(operator);
+  process.kill(operator.pid, 'SIGUSR2');
+  await idle(operator);
+  await wait(1000);
+  const [, bytes, lag] = [...operator.output.matchAll(/^probe: (\d+) (.*)$/gm)].at(-1) ?? [];
+  const [resident, heap] = [operator.residentMiB(), Number(bytes) / 2 ** 20];
+  const text = `${resident.toFixed(1)} MiB (at most ${operator.mostMiB().toFixed(0)}), heap ${heap.toFixed(1)}, ${lag}`;
+  return { resident, heap, text };
+}
+
+function since(begun: number): string {
+  return ((performance.now() - begun) / 1000).toFixed(1);
 }

@@ -38,12 +38,14 @@ export function startBareCluster(name: string, options: { readonly nodes: number
   return { name, nodes: options.nodes, dir, kubeconfig, kubectl, auditLog, ask, stop };
 }
 
-export function startRealCluster(name: string, options: { readonly nodes: number }): RealCluster {
+/** `of`: the tree whose manifests are applied, where it is another version's. */
+export function startRealCluster(name: string, options: { readonly nodes: number; readonly of?: string }): RealCluster {
+  const { of = '.' } = options;
   const cluster = startBareCluster(name, options);
   const { ask } = cluster;
-  ask('apply', '-f', 'config/namespace.yaml');
-  ask('apply', '-k', 'crds/');
-  ask('apply', '-k', 'config/');
+  ask('apply', '-f', join(of, 'config', 'namespace.yaml'));
+  ask('apply', '-k', join(of, 'crds'));
+  ask('apply', '-k', join(of, 'config'));
   // The operator runs beside the cluster here, under the account that the manifest gives it.
   ask('-n', 'openstack-operator', 'delete', 'deployment', 'openstack-operator', '--wait=true');
   ask('wait', '--for=condition=Established', 'crd', '--all', '--timeout=60s');
@@ -68,5 +70,5 @@ export function userKubeconfig(cluster: string, user: string, ...groups: readonl
 }
 
 function run(command: string, ...args: string[]): string {
-  return execFileSync(command, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
+  return execFileSync(command, args, { encoding: 'utf8', maxBuffer: 2 ** 26, stdio: ['ignore', 'pipe', 'inherit'] });
 }

@@ -1,0 +1,13 @@
+/** Loaded into an operator that is measured. At SIGUSR2 it tells the lag of its event loop since the last, and collects all garbage. */
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+
+const lag = monitorEventLoopDelay({ resolution: 5 });
+lag.enable();
+
+process.on('SIGUSR2', () => {
+  const [p99, most] = [lag.percentile(99), lag.max].map((ns) => (ns / 1e6).toFixed(0));
+  gc?.();
+  gc?.();
+  console.log(`probe: ${process.memoryUsage().heapUsed} lag ${p99} ms at p99, ${most} at most`);
+  setTimeout(() => lag.reset(), 50);
+});
