@@ -1,4 +1,4 @@
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -49,9 +49,20 @@ export class Server {
     for (const [file, text] of Object.entries(files)) this.write(file, text);
     const log = openSync(join(this.folder, 'log'), 'a');
     const env = { PATH: `${process.env['PATH']}:/usr/sbin`, LC_ALL: 'C' };
-    this.#child = spawn('bash', [join(this.folder, 'etc', 'start.sh')], { stdio: ['ignore', log, log], env });
+    const child = spawn('bash', [join(this.folder, 'etc', 'start.sh')], {
+      stdio: ['ignore', log, log],
+      env,
+      detached: true,
+    });
+    this.#child = child;
+    // As in a container, what it has started ends with it.
+    const endAll = (): void => {
+      process.off('exit', endAll);
+      spawnSync('bash', ['-c', `kill -KILL -- -${child.pid}`]);
+    };
+    child.once('exit', endAll);
     closeSync(log);
-    process.once('exit', () => this.#child?.kill('SIGKILL'));
+    process.once('exit', endAll);
     await this.#ready();
   }
 
