@@ -39,6 +39,7 @@ import { has } from './parts/pods/template.ts';
 import { uwsgiProgram } from './parts/pods/uwsgi.ts';
 import { statefulSet } from './parts/pods/stateful-set.ts';
 import { deployment } from './parts/pods/workload.ts';
+import { clearing } from './parts/tls/error-queue.ts';
 import { serviceUses } from './parts/spec.ts';
 
 type Spec = z.output<typeof spec>;
@@ -88,13 +89,11 @@ const compute: Child<Spec> = statefulSet<Spec>({
     const pod = directPod(scope, {
       ...program,
       name: 'compute',
-      command: [bin('nova-compute'), '--config-file', conf],
-      mounts: [
+      ...listening(scope, 'compute', [
         ...configMounts(scope, { [conf]: 'nova-compute.conf' }),
         // Its identity lies there, and must never be another.
         { at: '/var/lib/nova', volume: 'data' },
-      ],
-      ...connectedProbes(...messagingPorts(scope)),
+      ]),
       placement: scope.cr.spec,
     });
     return withChassis(scope, pod, program);
@@ -329,15 +328,24 @@ function control(
   });
 }
 
-function daemon(id: 'conductor' | 'scheduler'): Child<Spec> {
-  return control(id, (scope) => ({
+/** A program that is called by RPC. */
+function listening(scope: Scope<Spec>, id: string, own: readonly Mount[], variables: Program['env'] = {}) {
+  const cleared = clearing(scope, 'nova');
+  const env = { ...variables, ...cleared?.env };
+  return {
     command: [bin(`nova-${id}`), '--config-file', conf],
-    // By the name of its Pod, each rollout would leave one more in Nova's list of services that is down for ever.
-    ...(has(scope, 'named for the workload') ? { env: { OS_DEFAULT__HOST: childName(scope, id) } } : {}),
+    ...(Object.keys(env).length === 0 ? {} : { env }),
     ...connectedProbes(...messagingPorts(scope)),
-    mounts: mounts(scope),
-    requests: { memory: '256Mi' },
-  }));
+    mounts: [...own, ...(cleared?.mounts ?? [])],
+  };
+}
+
+function daemon(id: 'conductor' | 'scheduler'): Child<Spec> {
+  return control(id, (scope) => {
+    // By the name of its Pod, each rollout would leave one more in Nova's list of services that is down for ever.
+    const env = has(scope, 'named for the workload') ? { OS_DEFAULT__HOST: childName(scope, id) } : {};
+    return { ...listening(scope, id, mounts(scope), env), requests: { memory: '256Mi' } };
+  });
 }
 
 function api(id: 'api' | 'metadata', port: number): Child<Spec> {

@@ -10,6 +10,7 @@ import type { Imaged } from '../data/releases.ts';
 import { siblingImage } from '../pods/pod-spec.ts';
 import { nodesOf, podsOf } from '../pods/pods.ts';
 import { has } from '../pods/template.ts';
+import { clearing } from '../tls/error-queue.ts';
 import { daemonSet } from '../pods/workload.ts';
 import { nodeLabel, nodePart } from './node-part.ts';
 import { openVSwitchRun } from './ovn-node.ts';
@@ -151,6 +152,7 @@ function libvirt(image: string, more: readonly KollaFile[]): KollaProgram {
 
 function novaCompute(scope: Scope<NovaSpec>, [port]: readonly number[]): KollaProgram {
   const trusted = authorityPaths(scope, 'messaging', 'apis');
+  const cleared = clearing(scope, 'nova');
   return {
     name: 'nova-compute',
     image: siblingImage(scope, 'nova-api', 'nova-compute'),
@@ -158,12 +160,14 @@ function novaCompute(scope: Scope<NovaSpec>, [port]: readonly number[]): KollaPr
     files: [
       { key: 'nova-compute.conf', dest: '/etc/nova/nova.conf', owner: 'nova' },
       ...Object.entries(trusted).map(([dest, key]) => ({ key, dest, owner: 'nova' })),
+      ...(cleared?.files ?? []),
     ],
     env: {
       // As its chassis is called in OVN; a port is bound where both say the same.
       OS_DEFAULT__HOST: { of: 'spec.nodeName' },
       OS_DEFAULT__MY_IP: { of: 'status.hostIP' },
       ...screenVariable(scope.cr.spec),
+      ...cleared?.env,
     },
     privileged: true,
     mounts: common,

@@ -9,6 +9,7 @@ import { uwsgiFiles } from '../pods/uwsgi.ts';
 import { callTimeOuts } from '../time-outs.ts';
 import { apiOf, networkUrl, type PublicSpec } from './api.ts';
 import { trustOption } from '../tls/api-tls.ts';
+import { clearingFiles } from '../tls/error-queue.ts';
 import { type CatalogEntry, catalogFiles } from './catalog.ts';
 import { cellScript, discoverScript, novaSchemaScript } from './cell-scripts.ts';
 import { proxySection, screenSection } from './consoles.ts';
@@ -118,6 +119,7 @@ export function novaFiles<Spec extends FilesSpec>(scope: Scope<Spec>, entry: Cat
     'cell.sh': [cellScript],
     'discover.sh': [discoverScript],
     'forget.py': [forgetScript],
+    ...clearingFiles,
     ...catalogFiles(scope, entry),
     ...databaseFiles(database),
   };

@@ -29,6 +29,8 @@ export interface KollaFile {
   readonly key: string;
   readonly dest: string;
   readonly owner: string;
+  /** Pods from before there was such a file read the same list, and do not have it. */
+  readonly optional?: true;
 }
 
 /** A text, or what only the node knows. */
@@ -103,11 +105,12 @@ function configOf({ command, files = [], owned = {} }: KollaProgram): object {
   if (bad !== undefined) throw new Error(`'${bad}' is not one word to kolla_start`);
   return {
     command: command.join(' '),
-    config_files: files.map(({ key, dest, owner }) => ({
+    config_files: files.map(({ key, dest, owner, optional }) => ({
       source: `${configDirectory}/${key}`,
       dest,
       owner,
       perm: '0600',
+      optional,
     })),
     permissions: Object.entries(owned).map(([path, owner]) => ({ path, owner })),
   };

@@ -23,6 +23,7 @@ const gains = [
   'has a chassis that pretends',
   'upgrades its tables',
   'speaks TLS',
+  'clears errors of OpenSSL',
 ] as const;
 
 type Gain = (typeof gains)[number];
