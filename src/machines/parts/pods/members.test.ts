@@ -2,13 +2,18 @@ import { describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../../kube/object.ts';
 import { membersNow, membersState, replicasNow, type Cluster } from './members.ts';
 
-type How = 'answers' | 'lost' | 'coming back' | 'has no room';
+type How = 'answers' | 'lost' | 'out of sight' | 'coming back' | 'has no room';
 
 const statuses: Readonly<Record<How, object>> = {
   answers: { containerStatuses: [{ name: 'server', ready: true, state: { running: {} } }] },
   lost: {
     conditions: [{ type: 'Ready', status: 'False', lastTransitionTime: '2030-01-01T00:00:00Z' }],
     containerStatuses: [{ name: 'server', ready: false, state: { running: {} } }],
+  },
+  'out of sight': {
+    phase: 'Running',
+    conditions: [{ type: 'Ready', status: 'False' }],
+    containerStatuses: [{ name: 'server', ready: true, state: { running: {} } }],
   },
   'coming back': { containerStatuses: [{ name: 'server', ready: false, state: { waiting: {} } }] },
   'has no room': { conditions: [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }] },
@@ -50,6 +55,14 @@ describe('A cluster', () => {
     },
     { what: 'tells the last one to leave, and lets it', of: [well, well, well], wanted: 1, members: 2, replicas: 3 },
     { what: 'takes away who has left', of: [well, well, lost], wanted: 1, told: two, members: 2, replicas: 2 },
+    {
+      what: 'takes nobody for gone who is out of sight',
+      of: [well, well, 'out of sight' as const],
+      wanted: 1,
+      told: two,
+      members: 2,
+      replicas: 3,
+    },
     { what: 'takes nobody away who was not told', of: [well, well, lost], wanted: 1, members: 2, replicas: 3 },
     {
       what: 'calls nobody back who was told, though another is lost',

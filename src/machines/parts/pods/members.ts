@@ -30,7 +30,9 @@ export function replicasNow(cluster: Cluster): number {
   if (now === wanted || now === 0 || wanted === 0) return wanted;
   if (wanted > now) return isSettled(live, pods, answers) ? wanted : now;
   const last = memberAt(pods, now - 1);
-  const stays = leaving === 'by itself' && ((told() ?? now) >= now || (last !== undefined && answers(last)));
+  // One that is out of sight may not have heard that it is to leave.
+  const mayBelong = last !== undefined && (isReady(last) || isUnheard(last));
+  const stays = leaving === 'by itself' && ((told() ?? now) >= now || mayBelong);
   return mayLeave(live, pods, last) && !stays ? now - 1 : now;
 }
 
