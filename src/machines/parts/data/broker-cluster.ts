@@ -52,11 +52,13 @@ export const brokerNames: readonly Child<Brokers>[] = [
 ];
 
 /** The Pod of a member, besides what every broker has. */
-export function brokerMember(env: Program['env']): Pick<Program, 'command' | 'env'> {
+export function brokerMember(env: Program['env']): Pick<Program, 'command' | 'env' | 'preStop'> {
   const encrypted = '-proto_dist inet_tls -ssl_dist_optfile /etc/rabbitmq/distribution.config';
   const { RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: args } = env ?? {};
   return {
     command: ['bash', '/etc/rabbitmq/start.sh'],
+    // Clients and the leaders of queues move to the others, where there are some.
+    preStop: ['sh', '-c', 'PATH=/usr/lib/rabbitmq/bin:$PATH timeout 20 rabbitmq-upgrade -q drain || true'],
     env: {
       ...env,
       // One that is cut off is given up after 15 s instead of a minute.

@@ -2,7 +2,7 @@ import type { V1Probe } from '@kubernetes/client-node';
 import type { Child } from '../../engine/child.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import { budget } from '../pods/budget.ts';
-import type { Mount, Program } from '../pods/pod-spec.ts';
+import { little, type Mount, type Program } from '../pods/pod-spec.ts';
 import { memberCount } from './member-count.ts';
 import { transportOf } from './transport.ts';
 
@@ -35,12 +35,16 @@ export function raftParts<Spec>(database: Database<Spec>, isCluster: (spec: Spec
 export function raftMember<Spec>(
   database: Database<Spec>,
   isEncrypted: boolean,
-): Pick<Program, 'command' | 'startup' | 'readiness'> {
+): Pick<Program, 'command' | 'startup' | 'readiness' | 'preStop' | 'requests'> {
   return {
     command: ['bash', '-ec', memberScript(database, isEncrypted)],
     // It may wait for the others as long as it takes.
     startup: { ...isMember(database), periodSeconds: 3, failureThreshold: 86_400 },
     readiness: { ...isMember(database), periodSeconds: 5, failureThreshold: 2 },
+    // A leader that is told so names the next one; by SIGTERM it just ends, and clients back off while there is none.
+    preStop: ['sh', '-c', `ovs-appctl --timeout=5 -t /run/ovn/${database.file}_db.ctl exit || true`],
+    // It has to be heard each second, also while the Pods of a lost node load beside it.
+    requests: { ...little, cpu: '100m' },
   };
 }
 

@@ -41,6 +41,8 @@ export interface Program {
   readonly startup?: V1Probe;
   readonly readiness?: V1Probe;
   readonly liveness?: V1Probe;
+  /** A command by which a member hands its work over to others, before SIGTERM. */
+  readonly preStop?: readonly string[];
   /** Seconds between SIGTERM and SIGKILL. */
   readonly grace?: number;
   readonly placement?: Placement;
@@ -90,6 +92,7 @@ export function directPod<Spec>(
     ...(program.startup === undefined ? {} : { startupProbe: program.startup }),
     ...(program.readiness === undefined ? {} : { readinessProbe: program.readiness }),
     ...(program.liveness === undefined ? {} : { livenessProbe: program.liveness }),
+    ...(program.preStop === undefined ? {} : { lifecycle: { preStop: { exec: { command: [...program.preStop] } } } }),
     securityContext: {
       allowPrivilegeEscalation: false,
       readOnlyRootFilesystem: true,
