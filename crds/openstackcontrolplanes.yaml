@@ -96,7 +96,7 @@ spec:
                     - "2026.1"
                     - "2026.2"
                 availability:
-                  description: "HA: three of each server that holds data, and two of each API, where a block says no other number. Default: Single."
+                  description: "HA: three of each server that holds data and of Keystone, and two of each other API, where a block says no other number. Default: Single."
                   type: string
                   enum:
                     - Single
@@ -932,14 +932,12 @@ spec:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
                     northboundDBReplicas:
-                      default: 1
-                      description: Members of the northbound database; 0 stops it and keeps its data.
+                      description: "Members of this database; 0 stops it and keeps its data. Default: 1; with availability HA 3, and 1 only beside enableRaftClustering: true."
                       type: integer
                       minimum: 0
                       maximum: 5
                     southboundDBReplicas:
-                      default: 1
-                      description: Members of the southbound database; 0 stops it and keeps its data.
+                      description: "Members of this database; 0 stops it and keeps its data. Default: 1; with availability HA 3, and 1 only beside enableRaftClustering: true."
                       type: integer
                       minimum: 0
                       maximum: 5

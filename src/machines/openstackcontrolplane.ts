@@ -75,7 +75,7 @@ const spec = z.strictObject({
     .enum(['Single', 'HA'])
     .optional()
     .describe(
-      'HA: three of each server that holds data, and two of each API, where a block says no other number. Default: Single.',
+      'HA: three of each server that holds data and of Keystone, and two of each other API, where a block says no other number. Default: Single.',
     ),
   storageBackend: z
     .enum(['pvc', 'ceph', 'lvm'])

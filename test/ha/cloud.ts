@@ -102,7 +102,10 @@ export async function lose(bound: number, losses: readonly Loss[]): Promise<void
     await end?.();
     if (pod !== undefined) await condition(cloud, `pod/${pod}`, 'Ready');
     const ready = pod === undefined ? await readyAgain(600) : Date.now();
-    if (/mariadb|node/.test(what)) expect.soft(await membersWithSessions(), what).toBeLessThanOrEqual(1);
+    if (/mariadb|node/.test(what)) {
+      const writers = await until('a session', 30, async () => (await membersWithSessions()) || false);
+      expect.soft(writers, what).toBe(1);
+    }
     times.push({ what, start, lost, ready });
     console.log(
       `  ${what}: ${seconds(start, ready)} s; so far: ${inWords(outages(await replies(cloud, start)), start)}`,

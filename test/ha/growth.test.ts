@@ -42,9 +42,14 @@ const highly = { ...spec, availability: 'HA' };
 
 it('becomes highly available by one line', () => change('availability: HA', 3, () => applyControlPlane(highly)));
 
-it('shrinks to one server of MariaDB and of RabbitMQ', () =>
+it('shrinks to one member of each cluster', () =>
   change('3 → 1', 1, () =>
-    applyControlPlane({ ...highly, mariadb: { replicas: 1 }, rabbitmq: { ...spec.rabbitmq, replicas: 1 } }),
+    applyControlPlane({
+      ...highly,
+      mariadb: { replicas: 1 },
+      rabbitmq: { ...spec.rabbitmq, replicas: 1 },
+      ovnNetwork: { enableRaftClustering: true, northboundDBReplicas: 1, southboundDBReplicas: 1 },
+    }),
   ));
 
 it('grows again, over the volumes of before', () => change('1 → 3', 3, () => applyControlPlane(highly)));
@@ -54,10 +59,12 @@ async function change(what: string, members: number, make: () => Promise<unknown
   const before = await standing();
   const start = Date.now();
   await make();
-  const ready = await readyAgain(300);
+  const ready = await readyAgain(600);
   await recovered(ready);
   const failed = inWords(outages(await replies(cloud, start)), start);
   tell(`${what}: Ready again after ${seconds(start, ready)} s; ${failed || 'no request failed'}`);
+  const pods = (await list(cloud, 'pods')).filter(({ metadata }) => /-(mariadb|rabbitmq|db)-\d$/.test(metadata.name));
+  expect(pods).toHaveLength(4 * members);
   expect(failed).not.toContain('are gone');
   expect(changed(before.jobs, (await standing()).jobs).filter((job) => job in before.jobs)).toEqual([]);
   for (let member = 0; member < members; member++) expect(await sql(kept, member)).toBe(before.data);

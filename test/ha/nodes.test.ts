@@ -7,8 +7,8 @@ import { dump } from '../node/dump.ts';
 import { get, kubectl, list, until, within } from '../node/kubectl.ts';
 import { crashPod, kept, podsOf, readyAgain, sql, standing } from '../node/life.ts';
 import { stopRequests } from '../node/requests.ts';
-import { cloud, name } from '../node/whole-cloud.ts';
-import { ask, bringUp, endProcesses, join, lose, nodes, recovered, seconds, takeDown, tell } from './cloud.ts';
+import { applyControlPlane, cloud, name } from '../node/whole-cloud.ts';
+import { ask, bringUp, endProcesses, join, lose, nodes, recovered, seconds, spec, takeDown, tell } from './cloud.ts';
 
 /** How long nobody may be answered when a node is lost: Kubernetes takes up to 50 s to notice, and its Pods are asked until then. */
 const lostNode = 60;
@@ -40,6 +40,27 @@ it('writes nothing at rest', async () => {
   const before = await versions(cloud);
   await pause(30_000);
   expect(await versions(cloud)).toEqual(before);
+});
+
+it('goes on when two nodes that see each other do not reach the API server', async () => {
+  const wall = (change: '-I' | '-D') => () => {
+    for (const from of ['10.89.0.2', '10.88.1.0/24', '10.89.0.3', '10.88.2.0/24'])
+      execFileSync('iptables', [change, 'INPUT', '-s', from, '-j', 'DROP']);
+  };
+  const what = 'node2 and node3 do not reach the API server';
+  // Kubernetes takes their Pods out of every Service, so each API needs one on the third. Before losses have moved any.
+  const scale = async (replicas: number): Promise<void> => {
+    const apis = {
+      placement: { replicas },
+      neutron: { replicas },
+      nova: { ...spec.nova, replicas },
+    };
+    await applyControlPlane({ ...spec, availability: 'HA', ...apis });
+    await recovered(await readyAgain(600));
+  };
+  await scale(3);
+  await lose(lostNode, [{ what, seconds: 120, begin: wall('-I'), end: wall('-D') }]);
+  await scale(2);
 });
 
 it('goes on when any one Pod is killed', async () => {
@@ -100,16 +121,6 @@ it('goes on when any node has no power for five minutes, the one of the leading 
 it('goes on when the cable of a node is cut', async () => {
   const cable = (state: 'down' | 'up') => () => execFileSync('ip', ['link', 'set', 'osolan3', state]);
   await lose(lostNode, [{ what: 'the cable of node3 is cut', seconds: 120, begin: cable('down'), end: cable('up') }]);
-});
-
-it('goes on when two nodes that see each other do not reach the API server', async () => {
-  const wall = (change: '-I' | '-D') => () => {
-    for (const from of ['10.89.0.2', '10.88.1.0/24', '10.89.0.3', '10.88.2.0/24'])
-      execFileSync('iptables', [change, 'INPUT', '-s', from, '-j', 'DROP']);
-  };
-  const what = 'node2 and node3 do not reach the API server';
-  // Kubernetes takes their Pods out of every Service: an API that has none on the third node is away until they are heard.
-  await lose(120 + lostNode, [{ what, seconds: 120, begin: wall('-I'), end: wall('-D') }]);
 });
 
 it('answers every request while each node is drained', async () => {

@@ -43,8 +43,10 @@ const leavesLostNode = ['not-ready', 'unreachable'].map((taint) => ({
 
 interface Block {
   readonly replicas?: number;
+  readonly enableRaftClustering?: boolean;
   readonly northboundDBReplicas?: number;
   readonly southboundDBReplicas?: number;
+  readonly resources?: object;
   readonly tolerations?: readonly { readonly key?: string }[];
 }
 
@@ -69,6 +71,9 @@ const api: Turn = {
   isTaken: ({ availability: said }, hasBegun) => (said === undefined ? hasBegun : said === 'HA'),
 };
 
+/** Older versions stored a 1 in every block, as its default: it is meant only where the block itself speaks of a cluster. */
+const raftMembers = (own: Block, said = 3): number => (said === 1 && own.enableRaftClustering !== true ? 3 : said);
+
 const unsaid = ({ tolerations = [] }: Block) =>
   leavesLostNode.filter(({ key }) => tolerations.every((own) => own.key !== key));
 
@@ -78,23 +83,27 @@ const turns: Readonly<Record<string, Turn>> = {
   RabbitMQ: cluster(ofClusters.messaging),
   OVNNetwork: {
     ...cluster(ofClusters.network),
-    // The 1 is the default of a single one.
-    spec: ({ northboundDBReplicas: north = 3, southboundDBReplicas: south = 3 }) => ({
+    spec: (own) => ({
       enableRaftClustering: true,
-      northboundDBReplicas: north === 1 ? 3 : north,
-      southboundDBReplicas: south === 1 ? 3 : south,
+      northboundDBReplicas: raftMembers(own, own.northboundDBReplicas),
+      southboundDBReplicas: raftMembers(own, own.southboundDBReplicas),
       northdReplicas: 2,
     }),
     before: () => ({ northboundDBReplicas: 1, southboundDBReplicas: 1 }),
   },
-  Keystone: api,
+  // The node that goes may take Memcached along, and then all ask Keystone for every token: one Pod alone was not enough.
+  Keystone: { ...api, spec: ({ replicas = 3 }) => api.spec({ replicas }) },
   Glance: { ...api, spec: () => ({ availability: 'HA' }) },
   Placement: api,
   Neutron: api,
   Nova: api,
   // The last: until their turn its clients do without one that was replaced for five minutes.
   Memcached: {
-    spec: (own) => ({ tolerations: [...(own.tolerations ?? []), ...unsaid(own)] }),
+    spec: (own) => ({
+      tolerations: [...(own.tolerations ?? []), ...unsaid(own)],
+      // With its usual share it took 23 s to start beside the other Pods of a drained node.
+      resources: own.resources ?? { requests: { cpu: '200m' } },
+    }),
     before: () => ({}),
     isTaken: (spec) => unsaid(spec).length === 0,
   },

@@ -99,11 +99,16 @@ export function blockOf(kind: Kind, without: readonly string[]): z.ZodObject {
   return z.strictObject(fields as z.ZodRawShape);
 }
 
+const members =
+  'Members of this database; 0 stops it and keeps its data. Default: 1; with availability HA 3, and 1 only beside enableRaftClustering: true.';
+
 /** Fields without a default of their own, where a resource is described within another. */
 const left: Readonly<Record<string, string>> = {
   deletionPolicy: 'What becomes of its data; what the whole says by default.',
   release: 'Release of OpenStack whose images are run; that of the whole by default.',
   replicas: 'How many; left out, 1 to begin with, and then as many as whoever scales the resource says.',
+  northboundDBReplicas: members,
+  southboundDBReplicas: members,
 };
 
 function leaving(field: z.ZodType, about = ''): z.ZodType {

@@ -23,7 +23,7 @@ export function timeOutsFor<Spec>(scope: Scope<Spec>, use: keyof typeof timeOuts
 }
 
 /** Seconds for which a Memcached that did not answer is done without; 300 by default, however soon it is back. */
-const deadRetry = 10;
+const deadRetry = 3;
 
 /**
  * For `[keystone_authtoken]`, which then asks again, and `[cache]`, in a cloud that is meant to lose nodes. Not by the number

@@ -74,7 +74,7 @@ const clustered: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   MariaDB: { galeraEnabled: true, replicas: 3 },
   RabbitMQ: { clusterEnabled: true, replicas: 3 },
   OVNNetwork: { enableRaftClustering: true, northboundDBReplicas: 3, southboundDBReplicas: 3, northdReplicas: 2 },
-  Keystone: { replicas: 2 },
+  Keystone: { replicas: 3 },
   Placement: { replicas: 2 },
   Neutron: { replicas: 2 },
   Nova: { replicas: 2 },
