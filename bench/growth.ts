@@ -32,7 +32,16 @@ for (const rev of positionals.length === 0 ? ['HEAD'] : positionals) {
   const operator = new OperatorProcess(asInstalled(folder, '--expose-gc', '--import', probe));
   const nodes = 1 + Math.ceil((Math.max(...counts) * replicas) / podsOnNode);
   const tell = (text: string): void => console.log(`${rev}: ${text}`);
-  await onCluster((place) => grow(place, operator, tell).finally(() => operator.stop()), { nodes, of: folder });
+  await onCluster(
+    async (place) => {
+      try {
+        await grow(place, operator, tell);
+      } finally {
+        await operator.stop();
+      }
+    },
+    { nodes, of: folder },
+  );
 }
 
 async function grow(place: Place, operator: OperatorProcess, tell: (text: string) => void): Promise<void> {

@@ -144,7 +144,7 @@ def again_and_again(service, every, ask):
         except requests.exceptions.SSLError as error:
             line.update(ok=False, error=str(error).rpartition("Caused by ")[2])
         except Exception as error:  # pylint: disable=broad-except
-            line.update(ok=False, error=type(error).__name__)
+            line.update(ok=False, error=type(error).__name__, cause=str(error)[-160:])
         line["took"] = time.time() - at
         with said:
             print(json.dumps(line), flush=True)

@@ -38,6 +38,9 @@ it.each([
     expect(JSON.stringify(cloud.get(Builtin.Deployment, 'c-keystone-api')).includes('tcp_keepalive')).toBe(
       availability === 'HA',
     );
+    expect(JSON.stringify(cloud.get(Builtin.Deployment, 'c-keystone-api'))).toContain(
+      availability === 'HA' ? '$2 ~ /:(1388)$/' : '"preStop":{"sleep"',
+    );
     operator.kill();
     cloud.world.stop();
   },

@@ -25,10 +25,14 @@ export function configMounts<Spec>(scope: Scope<Spec>, files: Readonly<Record<st
  * nothing of the image but a shell and awk. For readiness only: to restart a program does not bring its peer back.
  */
 export function connectedProbe(...ports: readonly number[]): { readonly exec: { command: string[] } } {
+  return { exec: { command: ['sh', '-c', hasConnection('remote', ports)] } };
+}
+
+/** Shell that succeeds while a connection is open with one of these ports at that end, also one that nobody has accepted yet. */
+export function hasConnection(end: 'local' | 'remote', ports: readonly number[]): string {
   const hex = ports.map((port) => port.toString(16).toUpperCase().padStart(4, '0')).join('|');
-  const to = hex === '' ? '' : ` && $3 ~ /:(${hex})$/`;
-  const script = `cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk '$4 == "01"${to} { found = 1 } END { exit !found }'`;
-  return { exec: { command: ['sh', '-c', script] } };
+  const to = hex === '' ? '' : ` && ${end === 'local' ? '$2' : '$3'} ~ /:(${hex})$/`;
+  return `cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | awk '$4 == "01"${to} { found = 1 } END { exit !found }'`;
 }
 
 /**

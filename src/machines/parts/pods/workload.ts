@@ -7,6 +7,7 @@ import { isSameTerm } from '../../engine/ledger.ts';
 import { objectFor, selectorFor } from '../../engine/ownership.ts';
 import { formerly, type Scope } from '../../engine/scope.ts';
 import { applied, isLastApplied, type Judgement, type Unknown } from '../applied.ts';
+import { drained } from './drained.ts';
 import { apart } from './pod-spec.ts';
 import { askedAgain, missingPods, notLetIn } from './missing-pods.ts';
 import { isAnyLost, lasting, lingering, notReady, podsOf, settlingIn, timesOf, troubleIn } from './pods.ts';
@@ -41,16 +42,6 @@ export interface Replicated<Spec> extends WorkloadPart<Spec> {
   readonly replicas: (spec: Spec) => number;
 }
 
-/** How long an address may be used after its Pod was told to end: until every node has left it out. */
-const drainSeconds = 5;
-
-/** A Pod that goes on answering for a while when another has taken its place; where nobody calls, there is nothing to wait for. */
-function drained(pod: V1PodSpec): V1PodSpec {
-  const lifecycle = { preStop: { sleep: { seconds: drainSeconds } } };
-  const containers = pod.containers.map((one) => (one.ports === undefined ? one : { ...one, lifecycle }));
-  return { ...pod, containers };
-}
-
 /** A Deployment. It is settled for an image once it was complete with it; a Pod restart does not take that away. */
 export function deployment<Spec>(part: Replicated<Spec> & { readonly strategy?: 'Recreate' }): Child<Spec> {
   const spread = (scope: Scope<Spec>): V1PodSpec => ({
@@ -58,7 +49,7 @@ export function deployment<Spec>(part: Replicated<Spec> & { readonly strategy?: 
     ...(has(scope, 'is kept apart') ? apart(scope, part.id, 'Preferred') : {}),
     ...part.pod(scope),
   });
-  const pod = part.strategy === 'Recreate' ? spread : (scope: Scope<Spec>) => drained(spread(scope));
+  const pod = part.strategy === 'Recreate' ? spread : (scope: Scope<Spec>) => drained(scope, spread(scope));
   return workload({ ...part, pod }, Builtin.Deployment, deploymentState, (scope) => ({
     replicas: part.replicas(scope.cr.spec),
     ...strategyOf(part.strategy, part.replicas(scope.cr.spec)),
