@@ -43,7 +43,7 @@ export function startRealCluster(name: string, options: { readonly nodes: number
   const { of = '.' } = options;
   const cluster = startBareCluster(name, options);
   const { ask } = cluster;
-  ask('apply', '-f', join(of, 'config', 'namespace.yaml'));
+  ask('apply', '-f', 'config/namespace.yaml');
   ask('apply', '-k', join(of, 'crds'));
   ask('apply', '-k', join(of, 'config'));
   // The operator runs beside the cluster here, under the account that the manifest gives it.
