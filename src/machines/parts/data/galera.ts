@@ -227,7 +227,9 @@ defaults
     timeout connect 3s
     timeout client 1h
     timeout server 1h
-    retries 0
+    # A member whose name is known again counts as up until its first check, and does not listen yet.
+    retries 1
+    option redispatch 1
 resolvers cluster
     parse-resolv-conf
     accepted_payload_size 8192
