@@ -109,6 +109,7 @@ describe('a compute on a node', () => {
       'qemu.conf',
       'nova-compute.json',
       'nova-compute.conf',
+      'sitecustomize.py',
     ]);
   });
 
