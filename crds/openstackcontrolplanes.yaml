@@ -458,6 +458,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
+                    topologyKey:
+                      description: "Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too."
+                      type: string
+                      maxLength: 253
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: write the key of a label, such as disk or example.com/disk
                     storage:
                       description: The volume that holds the data.
                       default: {}
@@ -627,6 +634,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
+                    topologyKey:
+                      description: "Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too."
+                      type: string
+                      maxLength: 253
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: write the key of a label, such as disk or example.com/disk
                     storage:
                       description: The volume that holds the data.
                       default: {}
@@ -791,6 +805,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
+                    topologyKey:
+                      description: "Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too."
+                      type: string
+                      maxLength: 253
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: write the key of a label, such as disk or example.com/disk
                     deletionPolicy:
                       description: What becomes of its data; what the whole says by default.
                       type: string
@@ -931,6 +952,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
+                    topologyKey:
+                      description: "Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too."
+                      type: string
+                      maxLength: 253
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: write the key of a label, such as disk or example.com/disk
                     northboundDBReplicas:
                       description: "Members of this database; 0 stops it and keeps its data. Default: 1; with availability HA 3, and 1 only beside enableRaftClustering: true."
                       type: integer
@@ -1123,6 +1151,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
+                    topologyKey:
+                      description: "Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too."
+                      type: string
+                      maxLength: 253
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: write the key of a label, such as disk or example.com/disk
                     database:
                       description: The database user of this service.
                       default: {}
@@ -1360,6 +1395,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
+                    topologyKey:
+                      description: "Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too."
+                      type: string
+                      maxLength: 253
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: write the key of a label, such as disk or example.com/disk
                     database:
                       description: The database user of this service.
                       default: {}
@@ -1592,6 +1634,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
+                    topologyKey:
+                      description: "Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too."
+                      type: string
+                      maxLength: 253
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: write the key of a label, such as disk or example.com/disk
                     database:
                       description: The database user of this service.
                       default: {}
@@ -1813,6 +1862,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
+                    topologyKey:
+                      description: "Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too."
+                      type: string
+                      maxLength: 253
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: write the key of a label, such as disk or example.com/disk
                     database:
                       description: The database user of this service.
                       default: {}
@@ -2077,6 +2133,13 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
+                    topologyKey:
+                      description: "Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too."
+                      type: string
+                      maxLength: 253
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: write the key of a label, such as disk or example.com/disk
                     database:
                       description: The database user of this service.
                       default: {}

@@ -190,6 +190,13 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                       message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
+                topologyKey:
+                  description: "Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too."
+                  type: string
+                  maxLength: 253
+                  x-kubernetes-validations:
+                    - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                      message: write the key of a label, such as disk or example.com/disk
                 storage:
                   description: The volume that holds the data.
                   default: {}

@@ -59,6 +59,18 @@ describe('A Galera cluster', () => {
     expect(members()).toHaveLength(5);
   });
 
+  it('has no two members in one zone, and says so while there are too few', async () => {
+    const label = (name: string, rack: string) =>
+      cloud.admin.mergePatch(Builtin.Node, { name }, { metadata: { labels: { rack } } });
+    await Promise.all([label('a', '1'), label('b', '1'), label('c', '2')]);
+    await write({ ...cluster, topologyKey: 'rack' });
+    const why = (): string => conditionOf(cr(), 'Ready')?.message ?? '';
+    expect(await cloud.clock.until(() => why().includes("3 node(s) didn't match pod anti"), 900_000)).toBe(true);
+    await label('a', '0');
+    await settled();
+    expect(JSON.stringify(cloud.get(Builtin.Deployment, 'm-proxy'))).toMatch(/preferredDuring.*"topologyKey":"rack"/);
+  });
+
   it('replaces one member at a time, and none while another is away', async () => {
     await write(cluster);
     await settled();

@@ -58,13 +58,17 @@ const refused: readonly [what: string, type: ResourceType, ...objects: KubeObjec
     deployment('a', {}, withPod({ resourceClaims: [{ name: 'x' }] })),
   ],
   [
-    'affinity between Pods that is required, but for Pods that are not to share a node',
+    'affinity between Pods that is required, but for Pods of one namespace that keep apart',
     Builtin.Deployment,
     deployment(
       'a',
       {},
       withPod({
-        affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'zone' }] } },
+        affinity: {
+          podAntiAffinity: {
+            requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'zone', namespaces: ['other'] }],
+          },
+        },
       }),
     ),
   ],

@@ -152,6 +152,9 @@ export const placement = {
   priorityClassName: objectName('a PriorityClass')
     .optional()
     .describe('PriorityClass of these Pods, but for those on the network of nodes.'),
+  topologyKey: labelKey
+    .optional()
+    .describe('Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too.'),
 };
 
 function withinLimit(of: 'cpu' | 'memory'): Rule {

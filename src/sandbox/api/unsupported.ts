@@ -91,7 +91,7 @@ function refuseInPod(spec: JsonObject): void {
   }
   for (const kind of ['nodeAffinity', 'podAffinity', 'podAntiAffinity'] as const) {
     const required = recordAt(spec, 'affinity', kind)['requiredDuringSchedulingIgnoredDuringExecution'];
-    const isKnown = { nodeAffinity: isByName, podAntiAffinity: isByHost, podAffinity: () => false }[kind];
+    const isKnown = { nodeAffinity: isByName, podAntiAffinity: isByLabels, podAffinity: () => false }[kind];
     if (required !== undefined && !isKnown(required)) throw unsupported(`required ${kind}`);
   }
   for (const volume of recordsAt(spec, 'volumes')) {
@@ -103,12 +103,10 @@ function refuseInPod(spec: JsonObject): void {
   }
 }
 
-/** Not on a node with such a Pod of the same namespace. */
-function isByHost(required: unknown): boolean {
-  return (required as readonly JsonObject[]).every(
-    (term) =>
-      term['topologyKey'] === 'kubernetes.io/hostname' &&
-      Object.keys(term).every((key) => ['topologyKey', 'labelSelector'].includes(key)),
+/** Not beside such a Pod of the same namespace. */
+function isByLabels(required: unknown): boolean {
+  return (required as readonly JsonObject[]).every((term) =>
+    Object.keys(term).every((key) => ['topologyKey', 'labelSelector'].includes(key)),
   );
 }
 

@@ -101,14 +101,22 @@ function obstaclesOf(pod: KubeObject, node: KubeObject, held: Held, shunned: Rea
   return shortages;
 }
 
-/** Nodes with a Pod beside which this one may not run. */
+/** Nodes that have a label in common with one on which is a Pod beside which this one may not run. */
 function nodesToShun(api: SandboxApi, pod: KubeObject): ReadonlySet<unknown> {
   const rule = recordAt(pod, 'spec', 'affinity', 'podAntiAffinity');
   const terms = recordsAt(rule, 'requiredDuringSchedulingIgnoredDuringExecution');
   if (terms.length === 0) return new Set();
   const others = api.store.list(Builtin.Pod, pod.metadata.namespace).filter((other) => !isFinished(other));
-  const isMeant = (other: KubeObject): boolean => terms.some((term) => hasLabels(other, term['labelSelector']));
-  return new Set(others.filter(isMeant).map((other) => recordAt(other, 'spec')['nodeName']));
+  const nodes = api.store.list(Builtin.Node);
+  const shunned = terms.flatMap(({ labelSelector, topologyKey }) => {
+    const zoneOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[String(topologyKey)];
+    const hosts = others.flatMap((other) =>
+      hasLabels(other, labelSelector) ? recordAt(other, 'spec')['nodeName'] : [],
+    );
+    const taken = nodes.filter(({ metadata }) => hosts.includes(metadata.name)).map(zoneOf);
+    return nodes.filter((node) => zoneOf(node) !== undefined && taken.includes(zoneOf(node)));
+  });
+  return new Set(shunned.map(({ metadata }) => metadata.name));
 }
 
 type Held = ReturnType<typeof heldOnNodes>;

@@ -518,6 +518,10 @@ export const shared: Readonly<Record<string, Field>> = {
     full: 'cloud-data',
     edge: 'a'.repeat(63),
   }),
+  topologyKey: text('topologyKey', 253, labelKey, ['', 'a rack', 'Example.com/rack'], {
+    full: 'topology.kubernetes.io/zone',
+    edge: 'a'.repeat(63),
+  }),
   consoleEndpoint: endpoint('consoleEndpoint'),
   availability: choice('availability', ['Single', 'HA']),
   leastPrivilege: {

@@ -26,6 +26,7 @@ export interface Placement {
   readonly nodeSelector?: Record<string, string> | undefined;
   readonly tolerations?: readonly object[] | undefined;
   readonly priorityClassName?: string | undefined;
+  readonly topologyKey?: string | undefined;
 }
 
 /** A program in one of Kolla's images, run directly: our own command, no entry script, no root. */
@@ -128,20 +129,24 @@ export function directPod<Spec>(
   };
 }
 
-/** On a node without another Pod of the component; `Preferred`: where there is one. */
+/** On a node, and in a zone of `spec.topologyKey`, without another Pod of the component; `Preferred`: where there is one. */
 export function apart<Spec>(
   scope: Scope<Spec>,
   component: string,
   how: 'Required' | 'Preferred' = 'Required',
 ): Pick<V1PodSpec, 'affinity'> {
-  const term = {
-    topologyKey: 'kubernetes.io/hostname',
+  const host = 'kubernetes.io/hostname';
+  const { topologyKey: zone = host } = scope.cr.spec as Placement;
+  // By the host as well: to nodes without the label a rule of zones says nothing.
+  const terms = [...new Set([host, zone])].map((topologyKey) => ({
+    topologyKey,
     labelSelector: { matchLabels: selectorFor(scope, component) },
-  };
+  }));
+  const weighed = terms.map((podAffinityTerm) => ({ weight: 100, podAffinityTerm }));
   const podAntiAffinity =
     how === 'Required'
-      ? { requiredDuringSchedulingIgnoredDuringExecution: [term] }
-      : { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm: term }] };
+      ? { requiredDuringSchedulingIgnoredDuringExecution: terms }
+      : { preferredDuringSchedulingIgnoredDuringExecution: weighed };
   return { affinity: { podAntiAffinity } };
 }
 
