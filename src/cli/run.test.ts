@@ -1,74 +1,14 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { cliFor } from '../../test/support/cli.ts';
-import { isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { isReady } from '../../test/support/cloud.ts';
+import { cloud, out, err, cli, say, lead, bringUp, openTerminal, override } from '../../test/support/terminal.ts';
 import { ApiError } from '../kube/errors.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { Cause } from '../machines/engine/status/stored.ts';
 import { kinds } from '../machines/index.ts';
-import { LeaderElector } from '../runtime/lease.ts';
 import type { Cli } from './cli.ts';
 import { run, usage } from './run.ts';
 
-let cloud: TestCloud;
-let out: string;
-let err: string;
-let called: string[];
-let cli: Cli;
-
-beforeEach(async () => {
-  cloud = await testCloud();
-  [out, err, called] = ['', '', []];
-  cli = cliFor({ client: cloud.admin, clock: cloud.clock }, (text) => void (out += text), {
-    connect: () => Promise.resolve({ client: cloud.admin, namespace: 'default' }),
-    kubectl: (args) => {
-      called = [...args];
-      return Promise.resolve(0);
-    },
-    complain: (text) => void (err += text),
-  });
-});
-
-/** Time passes only while the command waits for it. */
-async function say(...args: string[]): Promise<number> {
-  [out, err] = ['', ''];
-  let code: number | undefined;
-  const ended = run(args, cli).then((ends) => (code = ends));
-  await cloud.clock.until(() => code !== undefined, 600_000);
-  return ended;
-}
-
-/** An operator with its Lease; ends when called. */
-async function lead(): Promise<() => Promise<void>> {
-  const { clock, random } = cloud;
-  const operator = await cloud.start();
-  const campaign = new AbortController();
-  const ignore = (): void => {};
-  const elector = new LeaderElector({
-    client: cloud.admin,
-    clock,
-    random,
-    namespace: 'operator',
-    name: 'openstack-operator',
-    identity: 'test',
-    onGained: ignore,
-    onLost: ignore,
-    onError: ignore,
-  });
-  const led = elector.run(campaign.signal);
-  return async () => {
-    campaign.abort();
-    let isOver = false;
-    void Promise.all([operator.stop(), led]).then(() => (isOver = true));
-    await clock.until(() => isOver, 60_000);
-  };
-}
-
-async function bringUp(): Promise<() => Promise<void>> {
-  const stop = await lead();
-  for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(kind, kind.toLowerCase());
-  await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
-  return stop;
-}
+beforeEach(() => openTerminal());
 
 function causeIn(kind: string): Cause | undefined {
   return (cloud.cr(kind, kind.toLowerCase())?.['status'] as { cause?: Cause } | undefined)?.cause;
@@ -116,15 +56,14 @@ describe('kubectl openstack', () => {
     await bringUp();
     await cloud.clock.advance(60_000);
     const { clock } = cloud;
-    cli = {
-      ...cli,
+    override({
       clock: {
         ...cli.clock,
         now: () => clock.now() + 600_000,
         monotonic: () => clock.monotonic(),
         after: (ms, then) => clock.after(ms, then),
       },
-    };
+    });
     expect(await say('status')).toBe(0);
     expect(out).toMatch(/^all 3 resources are Ready/);
   });
@@ -135,7 +74,7 @@ describe('kubectl openstack', () => {
     const { admin } = cloud;
     const get: typeof admin.get = (type, ...rest) =>
       type.kind === 'Lease' ? Promise.reject(new ApiError('Forbidden', 'no')) : admin.get(type, ...rest);
-    cli = { ...cli, connect: () => Promise.resolve({ client: { ...admin, get }, namespace: 'default' }) };
+    override({ connect: () => Promise.resolve({ client: { ...admin, get }, namespace: 'default' }) });
     expect(await say('status')).toBe(0);
     expect(out).toMatch(
       /^whether an operator runs is not known: you may not read its Lease in namespace operator\n\nall 3/,
@@ -160,7 +99,7 @@ describe('kubectl openstack', () => {
   it('says that the cluster does not know our kinds, and that there is nothing at all', async () => {
     expect(await say('status')).toBe(1);
     expect(err).toBe("there is no resource in namespace 'default'; kubectl apply one\n");
-    cloud = await testCloud({ kinds: [] });
+    await openTerminal({ kinds: [] });
     expect(await say('status')).toBe(3);
     expect(err).toContain('this cluster does not know our kinds; kubectl apply -k crds/ brings them');
   });
@@ -440,48 +379,6 @@ describe('kubectl openstack', () => {
       // eslint-disable-next-line no-control-regex
       expect(out).not.toMatch(/[\u001b\u0007\u009b]/);
     }
-  });
-
-  describe('ui', () => {
-    const withPods = (readyReplicas: number): void => {
-      const { admin } = cloud;
-      const deployment = { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'openstack-operator' } };
-      const get = () => Promise.resolve({ ...deployment, status: { readyReplicas } });
-      const client = { ...admin, get } as unknown as typeof admin;
-      cli = { ...cli, connect: () => Promise.resolve({ client, namespace: 'default' }) };
-    };
-
-    it('leads to the pages through kubectl, and says how to sign in once they answer', async () => {
-      withPods(2);
-      let tries = 0;
-      let end = (_: number): void => {};
-      const forward = (args: readonly string[]): Promise<number> => {
-        called = [...args];
-        return new Promise((resolve) => (end = resolve));
-      };
-      cli = { ...cli, kubectl: forward, answers: () => Promise.resolve(++tries > 3) };
-      const ended = run(['ui', '--context', 'site', '--port', '9000'], cli);
-      await cloud.clock.advance(600);
-      expect(out).toBe('');
-      await cloud.clock.advance(600);
-      expect(out).toContain('open http://127.0.0.1:9000');
-      expect(called.join(' ')).toBe(
-        '--context site -n openstack-operator port-forward deployment/openstack-operator 9000:8081',
-      );
-      end(0);
-      expect(await ended).toBe(0);
-    });
-
-    it('says nothing of pages that cannot be reached', async () => {
-      withPods(1);
-      cli = { ...cli, kubectl: () => Promise.resolve(1), answers: () => Promise.resolve(false) };
-      expect(await say('ui')).toBe(3);
-      expect(out).toBe('');
-      withPods(0);
-      expect(await say('ui')).toBe(3);
-      expect(err).toContain('No Pod of the operator is ready');
-      expect(await say('ui', '--port', 'x')).toBe(3);
-    });
   });
 
   it('tells how it is used', async () => {

@@ -1,8 +1,7 @@
-import { get } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
-import { openPages, type Pages } from '../../test/support/pages.ts';
+import { openPages, statusUnless, type Pages } from '../../test/support/pages.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { kinds } from '../machines/index.ts';
 import { everybody, everything, type Access } from './access/access.ts';
@@ -24,16 +23,6 @@ afterEach(() => pages.close());
 async function bringUp(): Promise<void> {
   for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(kind, kind.toLowerCase());
   await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
-}
-
-/** As a browser asks again; `fetch` would say that it wants no cache. */
-function statusUnless(etag: string): Promise<number | undefined> {
-  return new Promise((resolve, reject) => {
-    get(`${pages.url}/api/v1/instances?limit=2`, { headers: { 'If-None-Match': etag } }, (response) => {
-      response.resume();
-      resolve(response.statusCode);
-    }).on('error', reject);
-  });
 }
 
 const keystone = '/instances/Keystone/default/keystone';
@@ -72,10 +61,10 @@ describe('the API', () => {
     );
     expect(second.body['items']).toMatchObject([{ kind: 'Keystone', standing: 'done', state: 'Ready' }]);
     const etag = first.headers.get('etag') ?? '';
-    expect(await statusUnless(etag)).toBe(304);
+    expect(await statusUnless(`${pages.url}/api/v1/instances?limit=2`, etag)).toBe(304);
     await cloud.apply('Memcached', 'another');
     await cloud.clock.advance(1_000);
-    expect(await statusUnless(etag)).toBe(200);
+    expect(await statusUnless(`${pages.url}/api/v1/instances?limit=2`, etag)).toBe(200);
   });
 
   it('says why, in the words of the status, with what was read', async () => {

@@ -5,7 +5,8 @@ import { kinds } from '../../src/machines/index.ts';
 import { type Field, merged, type Mistake, type WrongChange } from './refusals/field.ts';
 import { ownOf } from './refusals/kinds.ts';
 import { schemaOf } from './refusals/places.ts';
-import { extraConfig, inEvery, inNames, shared } from './refusals/shared.ts';
+import { extraConfig } from './refusals/extra-config.ts';
+import { inEvery, inNames, shared } from './refusals/shared.ts';
 
 /** A resource that the API server must refuse. */
 export type Refusal = Mistake & { readonly kind: string };

@@ -4,7 +4,8 @@
  */
 import { parseArgs } from 'node:util';
 import { Copy, type Outcome } from './copy.ts';
-import { defects, type Defect } from './defects.ts';
+import type { Defect } from './defect.ts';
+import { defects } from './defects.ts';
 
 const { values } = parseArgs({ options: { defect: { type: 'string' } } });
 const chosen = defects.filter(({ name }) => values.defect === undefined || name === values.defect);

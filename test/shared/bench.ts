@@ -180,3 +180,5 @@ export function conditionOf(object: KubeObject | undefined, type: string): Seen 
 export function at(object: unknown, path: string): unknown {
   return path.split('.').reduce<unknown>((value, key) => (value as Record<string, unknown> | undefined)?.[key], object);
 }
+
+export const keystoneJobs = ['keystone-bootstrap', 'keystone-db-create', 'keystone-db-sync'];

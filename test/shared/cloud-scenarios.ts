@@ -1,21 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { KubeObject } from '../../src/kube/object.ts';
-import { GROUP } from '../../src/machines/engine/resource.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { at, conditionOf, Scene, type Bench } from './bench.ts';
+import { minimal, phases, childKinds, ready, ours, debug, label, version, sameObject } from './cloud-scene.ts';
 import { problemsOf } from './pods.ts';
 import { isTold, secretsOf } from './secrets.ts';
-
-const minimal = { ovnNetwork: {}, nova: { virtType: 'fake' } };
-
-/** What the control plane called `cloud` makes, phase by phase. */
-const phases = [
-  ['MariaDB/cloud-mariadb', 'RabbitMQ/cloud-rabbitmq', 'Memcached/cloud-memcached', 'OVNNetwork/cloud-ovn'],
-  ['Keystone/cloud-keystone'],
-  ['Glance/cloud-glance', 'Placement/cloud-placement', 'Neutron/cloud-neutron', 'Nova/cloud-nova'],
-] as const;
-
-const childKinds = ['Secret', 'Service', 'Deployment', 'StatefulSet', 'PersistentVolumeClaim', 'Job'];
 
 /** What must hold of whole clouds on any cluster. Written once; run on the sandbox and on a real kube-apiserver. */
 export function cloudScenarios(name: string, open: () => Promise<Bench & { end(): void | Promise<void> }>): void {
@@ -28,15 +16,6 @@ export function cloudScenarios(name: string, open: () => Promise<Bench & { end()
       const it = new Scene(bench, await bench.namespace());
       await it.create('OpenStackControlPlane', name, { spec: { ...minimal, ...spec } });
       return it;
-    };
-    const ready = (it: Scene, name = 'cloud'): Promise<void> => it.ready('OpenStackControlPlane', name, 300);
-    const ours = async (it: Scene, ...of: readonly string[]): Promise<KubeObject[]> => {
-      const found = await Promise.all(
-        (of.length === 0 ? childKinds : of).map((kind) =>
-          it.list(kind, 'app.kubernetes.io/managed-by=openstack-operator'),
-        ),
-      );
-      return found.flat();
     };
 
     it('comes up phase by phase: no resource before all of the phase before have been Ready', async () => {
@@ -409,39 +388,5 @@ export function cloudScenarios(name: string, open: () => Promise<Bench & { end()
         before,
       );
     });
-
-    it('shares a MariaDB between two Keystones without a shared database or user', async () => {
-      const it = new Scene(bench, await bench.namespace());
-      await it.cloud();
-      await it.create('Keystone', 'second');
-      await it.ready('Keystone', 'second');
-      const sql = async (name: string): Promise<string> => {
-        const data = at(await it.need('Secret', `${name}-config`), 'data') as Record<string, string>;
-        return Buffer.from(data['database.sql'] ?? '', 'base64').toString();
-      };
-      const named = (text: string): string[] =>
-        [...text.matchAll(/`([a-z_]+)`|'([a-z_]+)'@/g)].map((hit) => hit[1] ?? hit[2] ?? '');
-      const [one, two] = [new Set(named(await sql('keystone'))), new Set(named(await sql('second')))];
-      expect([...one].filter((word) => two.has(word))).toEqual([]);
-      expect(one).toContain('keystone');
-      expect(two).toContain('second__keystone');
-    });
   });
-}
-
-const debug = { section: 'DEFAULT', key: 'debug', value: 'true' };
-
-function label({ kind, metadata }: KubeObject): string {
-  return `${kind}/${metadata.name}`;
-}
-
-function version({ kind, metadata }: KubeObject): string {
-  return `${kind}/${metadata.name}@${metadata.resourceVersion}`;
-}
-
-/** `keystones/cloud-keystone` of an audit log, or `Keystone/cloud-keystone`, is that resource. */
-function sameObject(written: string, ref: string): boolean {
-  const [kind = '', name = ''] = ref.split('/');
-  const plural = kinds.find(({ declaration, type }) => declaration.kind === kind && type.group === GROUP)?.type.plural;
-  return written === ref || written === `${plural}/${name}`;
 }

@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { at, conditionOf, Scene, type Bench } from './bench.ts';
+import { at, conditionOf, keystoneJobs, Scene, type Bench } from './bench.ts';
+import { changeScenarios } from './change-scenarios.ts';
+import { driftScenarios } from './drift-scenarios.ts';
 import { problemsOf } from './pods.ts';
 
 const folder = join(import.meta.dirname, '..', '..', 'samples');
@@ -22,7 +24,6 @@ export function scenarios(name: string, open: () => Promise<Bench & { end(): voi
     beforeAll(async () => void (bench = await open()), 120_000);
     afterAll(() => bench.end());
     const scene = async (): Promise<Scene> => new Scene(bench, await bench.namespace());
-    const keystoneJobs = ['keystone-bootstrap', 'keystone-db-create', 'keystone-db-sync'];
 
     describe('bring-up', () => {
       it('brings a MariaDB, a Memcached and a Keystone to Ready with every child of the contract', async () => {
@@ -114,322 +115,8 @@ export function scenarios(name: string, open: () => Promise<Bench & { end(): voi
       );
     });
 
-    describe('drift', () => {
-      const damages: {
-        what: string;
-        harm: (it: Scene) => Promise<unknown>;
-        repaired: (it: Scene) => Promise<boolean>;
-      }[] = [
-        ...(
-          [
-            ['Deployment', 'keystone-api'],
-            ['Service', 'keystone-api'],
-            ['Secret', 'keystone-config'],
-            ['Deployment', 'memcached'],
-            ['Service', 'memcached'],
-            ['StatefulSet', 'mariadb'],
-            ['Service', 'mariadb'],
-            ['Secret', 'mariadb-config'],
-          ] as const
-        ).map(([kind, of]) => ({
-          what: `${kind}/${of} is deleted`,
-          harm: (it: Scene) => it.delete(kind, of),
-          repaired: async (it: Scene) => {
-            const live = await it.get(kind, of);
-            return live !== undefined && live.metadata.deletionTimestamp === undefined;
-          },
-        })),
-        ...(
-          [
-            ['Deployment', 'keystone-api'],
-            ['StatefulSet', 'mariadb'],
-            ['Service', 'memcached'],
-            ['Secret', 'keystone-fernet-keys'],
-            ['Secret', 'keystone-db-password'],
-            ['Job', 'keystone-db-sync'],
-          ] as const
-        ).map(([kind, of]) => ({
-          what: `the labels of ${kind}/${of} are taken away`,
-          harm: (it: Scene) => it.patch(kind, of, { metadata: { labels: { 'app.kubernetes.io/managed-by': null } } }),
-          repaired: async (it: Scene) => {
-            // A finished Job is not needed any more: its success is on record.
-            if (kind === 'Job') return true;
-            return (await it.get(kind, of))?.metadata.labels?.['app.kubernetes.io/managed-by'] === 'openstack-operator';
-          },
-        })),
-        ...(
-          [
-            ['Deployment', 'keystone-api'],
-            ['Service', 'mariadb'],
-            ['StatefulSet', 'mariadb'],
-          ] as const
-        ).map(([kind, of]) => ({
-          what: `the owner reference of ${kind}/${of} is taken away`,
-          harm: (it: Scene) => it.patch(kind, of, { metadata: { ownerReferences: null } }),
-          repaired: async (it: Scene) => (await it.get(kind, of))?.metadata.ownerReferences?.length === 1,
-        })),
-        {
-          what: 'the replicas of Deployment/keystone-api are changed',
-          harm: (it) => it.patch('Deployment', 'keystone-api', { spec: { replicas: 5 } }),
-          repaired: async (it) => at(await it.get('Deployment', 'keystone-api'), 'spec.replicas') === 1,
-        },
-        {
-          what: 'the replicas of StatefulSet/mariadb are changed',
-          harm: (it) => it.patch('StatefulSet', 'mariadb', { spec: { replicas: 0 } }),
-          repaired: async (it) => at(await it.get('StatefulSet', 'mariadb'), 'spec.replicas') === 1,
-        },
-        {
-          what: 'the port of Service/memcached is changed',
-          harm: (it) =>
-            it.patch('Service', 'memcached', { spec: { selector: { 'app.kubernetes.io/component': 'nobody' } } }),
-          repaired: async (it) =>
-            (at(await it.get('Service', 'memcached'), 'spec.selector') as Record<string, string> | undefined)?.[
-              'app.kubernetes.io/component'
-            ] === 'server',
-        },
-        {
-          what: 'the data of Secret/keystone-config is changed',
-          harm: (it) => it.patch('Secret', 'keystone-config', { data: { 'keystone.conf': 'eA==' } }),
-          repaired: async (it) =>
-            at(await it.get('Secret', 'keystone-config'), 'data') !== undefined &&
-            (at(await it.get('Secret', 'keystone-config'), 'data') as Record<string, string>)['keystone.conf'] !==
-              'eA==',
-        },
-        {
-          what: 'the finalizer of the Keystone is taken away',
-          harm: (it) => it.patch('Keystone', 'keystone', { metadata: { finalizers: null } }),
-          repaired: async (it) => (await it.get('Keystone', 'keystone'))?.metadata.finalizers?.length === 1,
-        },
-      ];
-
-      it('repairs every child that is deleted or edited, without running a Job or making a key anew', async () => {
-        const it = await scene();
-        await it.cloud();
-        const jobs = await it.jobs();
-        const secrets = await it.generated();
-        for (const { what, harm, repaired } of damages) {
-          await harm(it);
-          await it.until(`repaired: ${what}`, () => repaired(it));
-          await it.ready('Keystone', 'keystone');
-          await it.ready('MariaDB', 'mariadb');
-        }
-        expect(await it.jobs()).toEqual(jobs);
-        expect(await it.generated()).toEqual(secrets);
-      });
-
-      it('repairs the image of a Deployment and ends Ready', async () => {
-        const it = await scene();
-        await it.cloud();
-        const live = await it.need('Deployment', 'keystone-api');
-        const template = at(live, 'spec.template') as { spec: { containers: { image: string }[] } };
-        const image = template.spec.containers[0]?.image;
-        const containers = template.spec.containers.map((container) => ({
-          ...container,
-          image: 'example.com/other:1',
-        }));
-        await it.patch('Deployment', 'keystone-api', { spec: { template: { spec: { containers } } } });
-        await it.until('the image is back', async () => {
-          const now = at(await it.need('Deployment', 'keystone-api'), 'spec.template.spec.containers') as {
-            image: string;
-          }[];
-          return now[0]?.image === image;
-        });
-        await it.ready('Keystone', 'keystone');
-      });
-
-      it.each(['status', 'jobs', 'both'] as const)('runs nothing again when this is deleted: %s', async (what) => {
-        const it = await scene();
-        await it.cloud();
-        const before = await it.jobs();
-        const secrets = await it.generated();
-        if (what !== 'status') for (const job of keystoneJobs) await it.delete('Job', job);
-        if (what !== 'status') await it.until('the Jobs are gone', async () => (await it.list('Job')).length === 0);
-        if (what !== 'jobs') {
-          for (const [kind, of] of [
-            ['Keystone', 'keystone'],
-            ['MariaDB', 'mariadb'],
-            ['Memcached', 'memcached'],
-          ] as const) {
-            await it.wipeStatus(kind, of);
-          }
-        }
-        await bench.crash();
-        await it.ready('Keystone', 'keystone');
-        await bench.rest(3);
-        expect(await it.jobs()).toEqual(what === 'status' ? before : {});
-        expect(await it.generated()).toEqual(secrets);
-        expect(at(await it.need('Keystone', 'keystone'), 'status.state')).toBe('Ready');
-      });
-
-      it('makes a lost database password anew and gives it to the database, and stalls on a lost token key', async () => {
-        const it = await scene();
-        await it.cloud();
-        const jobs = await it.jobs();
-        await it.delete('Secret', 'keystone-db-password');
-        await it.until(
-          'the password is made anew',
-          async () => (await it.get('Secret', 'keystone-db-password')) !== undefined,
-        );
-        await it.until('the user gets it', async () => {
-          const now = (await it.jobs())['keystone-db-create'];
-          return now !== undefined && now !== jobs['keystone-db-create'];
-        });
-        await it.ready('Keystone', 'keystone');
-        const after = await it.jobs();
-        expect(after['keystone-db-sync']).toBe(jobs['keystone-db-sync']);
-        expect(after['keystone-bootstrap']).toBe(jobs['keystone-bootstrap']);
-        const keys = await it.need('Secret', 'keystone-fernet-keys');
-        await it.delete('Secret', 'keystone-fernet-keys');
-        await it.says('Keystone', 'keystone', 'Stalled', 'True', 'SecretLost', 'keystone-fernet-keys', 'restore it');
-        expect(await it.get('Secret', 'keystone-fernet-keys')).toBeUndefined();
-        const { labels, annotations } = keys.metadata;
-        await it.create('Secret', 'keystone-fernet-keys', { metadata: { labels, annotations }, data: keys['data'] });
-        await it.ready('Keystone', 'keystone');
-      });
-
-      it('leaves a stranger of the same name alone and says so', async () => {
-        const it = await scene();
-        await it.create('Service', 'memcached', { spec: { ports: [{ port: 1 }], selector: { app: 'mine' } } });
-        await it.create('Memcached', 'memcached');
-        await it.says('Memcached', 'memcached', 'Ready', 'Service/memcached', 'delete or rename it');
-        expect(at(await it.need('Service', 'memcached'), 'spec.selector')).toEqual({ app: 'mine' });
-        await it.delete('Service', 'memcached');
-        await it.patch('Memcached', 'memcached', {
-          metadata: { annotations: { 'openstack.k8s.io/reconcile-at': '1' } },
-        });
-        await it.ready('Memcached', 'memcached');
-      });
-    });
-
-    describe('change', () => {
-      const changed = (before: Record<string, string | undefined>, after: Record<string, string | undefined>) =>
-        Object.keys(after)
-          .filter((job) => after[job] !== before[job])
-          .sort();
-      const podOf = async (it: Scene, component: string) =>
-        (await it.list('Pod', `app.kubernetes.io/component=${component},app.kubernetes.io/name=keystone`))
-          .map((pod) => pod.metadata.uid)
-          .sort();
-
-      it('runs the schema Job again for another image and then rolls the API, and nothing else', async () => {
-        const it = await scene();
-        await it.cloud();
-        const jobs = await it.jobs();
-        await it.patch('Keystone', 'keystone', { spec: { image: 'quay.io/openstack.kolla/keystone:2026.1-next' } });
-        await it.ready('Keystone', 'keystone');
-        expect(changed(jobs, await it.jobs())).toEqual(['keystone-db-sync']);
-        const deployment = await it.need('Deployment', 'keystone-api');
-        expect(JSON.stringify(deployment['spec'])).toContain('quay.io/openstack.kolla/keystone:2026.1-next');
-      });
-
-      it('runs no Job for replicas, resources or a setting, and restarts Pods for the setting only', async () => {
-        const it = await scene();
-        await it.cloud();
-        const jobs = await it.jobs();
-        const pods = await podOf(it, 'api');
-        await it.patch('Keystone', 'keystone', { spec: { replicas: 3 } });
-        await it.ready('Keystone', 'keystone');
-        expect(await podOf(it, 'api')).toEqual(expect.arrayContaining(pods));
-        expect(await podOf(it, 'api')).toHaveLength(3);
-        await it.patch('Keystone', 'keystone', {
-          spec: {
-            replicas: 1,
-            extraConfig: [{ file: 'keystone.conf', section: 'DEFAULT', key: 'debug', value: 'true' }],
-          },
-        });
-        await it.ready('Keystone', 'keystone');
-        await it.until('one new Pod is left', async () => (await podOf(it, 'api')).length === 1);
-        expect(pods).not.toEqual(await podOf(it, 'api'));
-        expect(changed(jobs, await it.jobs())).toEqual([]);
-        const conf = at(await it.need('Secret', 'keystone-config'), 'data') as Record<string, string>;
-        expect(Buffer.from(conf['keystone.conf'] ?? '', 'base64').toString()).toContain('debug = true');
-      });
-
-      it('grows a volume without ending the Pod', async () => {
-        const it = await scene();
-        await it.create('MariaDB', 'mariadb', { spec: { storage: { size: '2Gi' } } });
-        await it.ready('MariaDB', 'mariadb');
-        const pod = (await it.need('Pod', 'mariadb-0')).metadata.uid;
-        await it.patch('MariaDB', 'mariadb', { spec: { storage: { size: '3Gi' } } });
-        await it.until(
-          'the claim asks for more',
-          async () =>
-            at(await it.get('PersistentVolumeClaim', 'data-mariadb-0'), 'spec.resources.requests.storage') === '3Gi',
-        );
-        await it.until('the set asks for more', async () => {
-          const set = await it.get('StatefulSet', 'mariadb');
-          return JSON.stringify(at(set, 'spec.volumeClaimTemplates') ?? '').includes('3Gi');
-        });
-        await it.ready('MariaDB', 'mariadb');
-        expect((await it.need('Pod', 'mariadb-0')).metadata.uid).toBe(pod);
-      });
-
-      it('refuses a release that it does not know, leaves the API as it is, and goes on when that is taken back', async () => {
-        const it = await scene();
-        await it.cloud();
-        const before = at(await it.need('Deployment', 'keystone-api'), 'spec');
-        await it.patch('Keystone', 'keystone', { spec: { image: 'quay.io/openstack.kolla/keystone:2024.1' } });
-        await it.says('Keystone', 'keystone', 'Stalled', 'True', 'ReleaseRefused', '2024.1');
-        expect(at(await it.need('Deployment', 'keystone-api'), 'spec')).toEqual(before);
-        await it.patch('Keystone', 'keystone', { spec: { image: null } });
-        await it.ready('Keystone', 'keystone');
-      });
-
-      it('changes nothing while paused, and catches up after', async () => {
-        const it = await scene();
-        await it.cloud();
-        await it.patch('Keystone', 'keystone', {
-          metadata: { annotations: { 'openstack.k8s.io/paused': 'true' } },
-          spec: { replicas: 2 },
-        });
-        await it.until(
-          'it is paused',
-          async () => at(await it.get('Keystone', 'keystone'), 'status.state') === 'Paused',
-        );
-        await bench.rest(2);
-        expect(at(await it.need('Deployment', 'keystone-api'), 'spec.replicas')).toBe(1);
-        await it.patch('Keystone', 'keystone', { metadata: { annotations: { 'openstack.k8s.io/paused': null } } });
-        await it.until(
-          'it catches up',
-          async () => at(await it.get('Deployment', 'keystone-api'), 'spec.replicas') === 2,
-        );
-        await it.ready('Keystone', 'keystone');
-      });
-
-      it('rotates what it is asked to, once for each nonce', async () => {
-        const it = await scene();
-        await it.cloud();
-        const before = await it.generated();
-        await it.patch('Keystone', 'keystone', {
-          metadata: { annotations: { 'openstack.k8s.io/rotate': 'fernet-keys=1' } },
-        });
-        await it.until(
-          'a third key is there',
-          async () => Object.keys((await it.generated())['keystone-fernet-keys'] as object).length === 3,
-        );
-        await it.ready('Keystone', 'keystone');
-        await bench.rest(2);
-        const [old, now] = [before['keystone-fernet-keys'], (await it.generated())['keystone-fernet-keys']] as Record<
-          string,
-          string
-        >[];
-        expect(now?.['2']).toBe(old?.['0']);
-        expect(now?.['1']).toBe(old?.['1']);
-        await it.patch('Keystone', 'keystone', {
-          metadata: { annotations: { 'openstack.k8s.io/rotate': 'db-password=1' } },
-        });
-        await it.until(
-          'the password is another',
-          async () =>
-            JSON.stringify((await it.generated())['keystone-db-password']) !==
-            JSON.stringify(before['keystone-db-password']),
-        );
-        const jobs = await it.jobs();
-        await it.until('the user gets it', async () => (await it.jobs())['keystone-db-create'] !== undefined);
-        await it.ready('Keystone', 'keystone');
-        expect((await it.jobs())['keystone-bootstrap']).toBe(jobs['keystone-bootstrap']);
-      });
-    });
+    driftScenarios(scene);
+    changeScenarios(scene);
 
     describe('failure', () => {
       it('names a Job that fails with its exit code and the end of its log, secrets replaced, and heals by itself', async () => {
@@ -533,6 +220,23 @@ export function scenarios(name: string, open: () => Promise<Bench & { end(): voi
     });
 
     describe('data', () => {
+      it('shares a MariaDB between two Keystones without a shared database or user', async () => {
+        const it = new Scene(bench, await bench.namespace());
+        await it.cloud();
+        await it.create('Keystone', 'second');
+        await it.ready('Keystone', 'second');
+        const sql = async (name: string): Promise<string> => {
+          const data = at(await it.need('Secret', `${name}-config`), 'data') as Record<string, string>;
+          return Buffer.from(data['database.sql'] ?? '', 'base64').toString();
+        };
+        const named = (text: string): string[] =>
+          [...text.matchAll(/`([a-z_]+)`|'([a-z_]+)'@/g)].map((hit) => hit[1] ?? hit[2] ?? '');
+        const [one, two] = [new Set(named(await sql('keystone'))), new Set(named(await sql('second')))];
+        expect([...one].filter((word) => two.has(word))).toEqual([]);
+        expect(one).toContain('keystone');
+        expect(two).toContain('second__keystone');
+      });
+
       it('runs nothing on replaced data until a person accepts it, and then every Job once, for a copy may be older', async () => {
         const it = await scene();
         await it.cloud();

@@ -1,3 +1,4 @@
+import { get } from 'node:http';
 import { join } from 'node:path';
 import { Registry } from 'prom-client';
 import { serveHttp } from '../../src/runtime/serving/http.ts';
@@ -65,4 +66,14 @@ export async function openPages(
       cloud.world.stop();
     },
   };
+}
+
+/** As a browser asks again; `fetch` would say that it wants no cache. */
+export function statusUnless(url: string, etag: string): Promise<number | undefined> {
+  return new Promise((resolve, reject) => {
+    get(url, { headers: { 'If-None-Match': etag } }, (response) => {
+      response.resume();
+      resolve(response.statusCode);
+    }).on('error', reject);
+  });
 }

@@ -13,7 +13,8 @@ import {
   wrong,
 } from './field.ts';
 import { endpoints } from './endpoints.ts';
-import { issuerRef, extraConfig, immutable, networkPolicy, ofSeveral, release, secret, storage } from './shared.ts';
+import { extraConfig } from './extra-config.ts';
+import { issuerRef, immutable, networkPolicy, ofSeveral, release, secret, storage } from './shared.ts';
 
 /** What is a kind's own, or other than in `shared`. */
 export interface Own {

@@ -1,65 +1,26 @@
 import { describe, expect, it } from 'vitest';
-import { digest, live, now, otherDigest, pod, scopeWith } from '../../../../test/support/scope.ts';
+import { digest, live, now, otherDigest, pod } from '../../../../test/support/scope.ts';
+import {
+  type Spec,
+  sync,
+  given,
+  look,
+  key,
+  jobFor,
+  at,
+  ended,
+  running,
+  waits,
+  done,
+  uidLabel,
+  ownPod,
+} from '../../../../test/support/some-job.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import type { Finding } from '../../engine/child.ts';
 import { digestIn } from '../../engine/digest.ts';
 import { keyText } from '../../engine/ledger.ts';
-import type { Scope } from '../../engine/scope.ts';
-import { pauseAfter } from './job-failure.ts';
 import { job } from './job.ts';
-
-interface Spec {
-  readonly image: string;
-}
-
-const sync = job<Spec>({
-  id: 'sync',
-  key: (scope) => ({ image: scope.cr.spec.image, password: scope.digest('password') }),
-  program: (scope) => ({ name: 'sync', image: scope.cr.spec.image, user: 42425, command: ['sync'], mounts: [] }),
-  learn: () => ({ release: '2025.1' }),
-  says: { what: 'a word', form: /^[a-z]+$/ },
-});
-
-type Given = Parameters<typeof scopeWith<Spec>>[0];
-
-const given = (more: Given = {}): Scope<Spec> => scopeWith<Spec>({ spec: { image: 'new' }, ...more });
-const look = (more: Given = {}): Finding => sync.look(given(more));
-const key = (image: string, digests = digest) => ({ image, password: digests('password') });
-
-/** The Job as it was made for `image`, with this status. */
-function jobFor(image: string, status: object = {}, annotations: Record<string, string> = {}): KubeObject {
-  const { due } = sync.look(scopeWith<Spec>({ spec: { image } }));
-  if (due?.verb !== 'create') throw new Error('the Job is not made');
-  const { metadata, ...rest } = due.object;
-  return live(Builtin.Job, 'a-sync', {
-    ...rest,
-    metadata: { ...metadata, uid: 'uid-of-job', annotations: { ...metadata.annotations, ...annotations } },
-    status,
-  });
-}
-
-const at = (ms: number): string => new Date(ms).toISOString();
-const ended = (type: 'Complete' | 'Failed', more: object = {}) => ({
-  conditions: [{ type, status: 'True', lastTransitionTime: at(now), ...more }],
-});
-const running = pod('sync', { phase: 'Running', containerStatuses: [{ name: 'sync', state: { running: {} } }] });
-const waits = pod('sync', {
-  phase: 'Pending',
-  containerStatuses: [
-    { name: 'sync', image: 'new', state: { waiting: { reason: 'ImagePullBackOff', message: 'no such image' } } },
-  ],
-});
-const done = { jobs: { sync: key('new') } };
-const uidLabel = 'batch.kubernetes.io/controller-uid';
-
-/** A Pod of the Job that `jobFor` makes, which has ended. */
-function ownPod(phase: 'Succeeded' | 'Failed', labels: object = {}, message = 'word'): KubeObject {
-  const terminated = { exitCode: phase === 'Succeeded' ? 0 : 1, message };
-  const found = pod('sync', { phase, containerStatuses: [{ name: 'sync', state: { terminated } }] });
-  const { metadata } = found;
-  return { ...found, metadata: { ...metadata, labels: { ...metadata.labels, [uidLabel]: 'uid-of-job', ...labels } } };
-}
 
 describe('a Job that was never run', () => {
   it('is created with a fixed name, its key, and nothing that retries by itself', () => {
@@ -306,93 +267,6 @@ describe('a Job whose key changed', () => {
     going.metadata.deletionTimestamp = at(now);
     expect(look({ objects: [going] })).toMatchObject({ is: 'progressing', reason: 'JobTerminating' });
     expect(look({ objects: [going] }).due).toBeUndefined();
-  });
-});
-
-describe('a Job that failed', () => {
-  const failed = (attempt: number, more: object = {}) =>
-    jobFor('new', ended('Failed', { reason: 'BackoffLimitExceeded', ...more }), {
-      [Annotation.attempt]: String(attempt),
-    });
-  const crashed = pod('sync', {
-    phase: 'Failed',
-    containerStatuses: [
-      { name: 'sync', state: { terminated: { exitCode: 3, reason: 'Error', message: 'no such table\n' } } },
-    ],
-  });
-
-  it.each([
-    { attempt: 1, seconds: 10 },
-    { attempt: 2, seconds: 20 },
-    { attempt: 3, seconds: 40 },
-    { attempt: 6, seconds: 320 },
-    { attempt: 7, seconds: 600 },
-    { attempt: 100, seconds: 600 },
-    { attempt: 5000, seconds: 600 },
-  ])('is replaced $seconds s after failure $attempt, not earlier', ({ attempt, seconds }) => {
-    expect(pauseAfter(attempt)).toBe(seconds * 1000);
-    const early = look({ objects: [failed(attempt)], now: now + seconds * 1000 - 1 });
-    expect(early).toMatchObject({ is: 'failed', settled: false, wakeAt: now + seconds * 1000, failures: attempt });
-    expect(early.due).toBeUndefined();
-    const late = look({ objects: [failed(attempt)], now: now + seconds * 1000 });
-    expect(late.due).toMatchObject({ verb: 'delete', uid: 'uid-of-job', why: `try ${attempt + 1}` });
-  });
-
-  it.each([
-    { attempt: 1, stalled: undefined },
-    { attempt: 2, stalled: undefined },
-    { attempt: 3, stalled: true },
-    { attempt: 9, stalled: true },
-  ])('needs a person after failure $attempt: $stalled', ({ attempt, stalled }) => {
-    expect(look({ objects: [failed(attempt)] }).stalled).toBe(stalled);
-  });
-
-  it('tells exit code, end of the log and when it tries again', () => {
-    expect(look({ objects: [failed(2), crashed] }).message).toBe(
-      'Job/a-sync failed (try 2): Pod/a-sync-x ended with exit code 3: no such table; next try 2026-01-01T00:00:20.000Z',
-    );
-  });
-
-  it('counts past its deadline as failed, and says so', () => {
-    const found = look({ objects: [failed(1, { reason: 'DeadlineExceeded' })], settings: { jobDeadlineSeconds: 60 } });
-    expect(found).toMatchObject({ is: 'failed', reason: 'JobDeadlineExceeded' });
-    expect(found.message).toContain('deadline of 60 s exceeded');
-  });
-
-  it('counts on when it is made again for the same key, and from 1 for another', () => {
-    const attempts = { sync: { key: keyText(key('new')), failures: 4 } };
-    const attemptOf = ({ due }: Finding) =>
-      due?.verb === 'create' ? due.object.metadata.annotations?.[Annotation.attempt] : undefined;
-    expect(attemptOf(look({ attempts }))).toBe('5');
-    expect(attemptOf(look({ attempts, spec: { image: 'newer' } }))).toBe('1');
-  });
-
-  it('is replaced at once for a nonce, which acts once', () => {
-    const annotations = { [Annotation.retry]: 'now' };
-    const asked = look({ objects: [failed(9)], annotations });
-    expect(asked).toMatchObject({ due: { verb: 'delete', why: 'retry now' } });
-    // The request may be lost: the nonce is spent only when a Job carries it.
-    expect(asked.learned?.handled).toBeUndefined();
-    const carried = jobFor('new', ended('Failed', { reason: 'BackoffLimitExceeded' }), {
-      [Annotation.attempt]: '9',
-      [Annotation.retriedFor]: 'now',
-    });
-    expect(look({ objects: [carried], annotations })).toMatchObject({ learned: { handled: { retry: 'now' } } });
-    expect(look({ objects: [carried], annotations }).due).toBeUndefined();
-    const again = look({ objects: [failed(9)], annotations, record: { handled: { retry: 'now' } } });
-    expect(again.due).toBeUndefined();
-  });
-
-  it.each(['abc', '', '-3', '1.5', '0', 'Infinity'])(
-    'counts as the first failure when somebody made its count %j',
-    (count) => {
-      const spoilt = jobFor('new', ended('Failed'), { [Annotation.attempt]: count });
-      expect(look({ objects: [spoilt] })).toMatchObject({ is: 'failed', failures: 1, wakeAt: now + 10_000 });
-    },
-  );
-
-  it('is tried again at once where nobody can say when it failed', () => {
-    expect(look({ objects: [failed(1, { lastTransitionTime: undefined })] }).due).toMatchObject({ verb: 'delete' });
   });
 });
 

@@ -1,76 +1,12 @@
 import type { V1DeploymentSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
-import { digest, live, marksOf, now, otherDigest, pod, scopeWith } from '../../../../test/support/scope.ts';
-import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { digest, live, now, otherDigest, pod } from '../../../../test/support/scope.ts';
+import { type Spec, scope, common, api, set, stored, up, once } from '../../../../test/support/some-workload.ts';
+import { type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import type { Child } from '../../engine/child.ts';
 import { digestIn } from '../../engine/digest.ts';
-import { directPod } from './pod-spec.ts';
-import { statefulSet } from './stateful-set.ts';
 import { daemonSet, deployment } from './workload.ts';
-
-interface Spec {
-  readonly replicas?: number;
-  readonly image?: string;
-  readonly size?: string;
-  readonly tolerations?: readonly object[];
-  readonly cpu?: string;
-  readonly config?: string;
-}
-
-type Given = NonNullable<Parameters<typeof scopeWith<Spec>>[0]>;
-const claims = [0, 1, 2].map((ordinal) =>
-  live(Builtin.PersistentVolumeClaim, `data-a-api-${ordinal}`, {
-    metadata: { annotations: marksOf(Builtin.PersistentVolumeClaim, `data-a-api-${ordinal}`) },
-  }),
-);
-const scope = ({ objects = [], ...more }: Given = {}) =>
-  scopeWith<Spec>({ spec: {}, ...more, objects: [...objects, ...claims] });
-
-const common: Parameters<typeof deployment<Spec>>[0] = {
-  id: 'api',
-  replicas: (spec) => spec.replicas ?? 1,
-  image: (given) => given.cr.spec.image ?? 'image:1',
-  config: (given) => given.digest(given.cr.spec.config ?? 'config'),
-  pod: (given) =>
-    directPod(given, {
-      name: 'api',
-      image: given.cr.spec.image ?? 'image:1',
-      user: 42425,
-      command: ['run'],
-      mounts: [
-        { at: '/etc/x', secret: 'x' },
-        { at: '/tmp', empty: true },
-      ],
-      placement: {
-        tolerations: given.cr.spec.tolerations,
-        resources: given.cr.spec.cpu === undefined ? undefined : { requests: { cpu: given.cr.spec.cpu }, limits: {} },
-      },
-    }),
-};
-const api = deployment<Spec>(common);
-const set = statefulSet<Spec>({
-  ...common,
-  service: (given) => given.name,
-  storage: (spec) => ({ size: spec.size ?? '10Gi' }),
-});
-
-/** What was wanted with this spec, as the API server returns it: what is empty is left out. */
-function stored(child: Child<Spec>, spec: Spec = {}, status: object = {}, of: Given = {}): KubeObject {
-  const { due } = child.look(scope({ ...of, spec }));
-  if (due?.verb !== 'create') throw new Error('not created');
-  const { metadata, ...rest } = due.object;
-  const clean = (_: string, value: unknown) => (Array.isArray(value) && value.length === 0 ? undefined : value);
-  return JSON.parse(
-    JSON.stringify(
-      live(child.type, metadata.name, { ...rest, metadata: { ...metadata, generation: 2 }, status }),
-      clean,
-    ),
-  ) as KubeObject;
-}
-
-const up = { observedGeneration: 2, replicas: 1, updatedReplicas: 1, readyReplicas: 1, availableReplicas: 1 };
-const once = { record: { settled: { api: 'image:1' } } };
 
 describe('a Deployment', () => {
   it('does not count as serving just after its program has failed, and is asked again once that is over', () => {
@@ -312,66 +248,6 @@ describe('a Pod that does not end', () => {
     const found = seen(-30_000);
     expect(found).toMatchObject({ stalled: true, reason: 'PodLingers', by: { kind: 'Pod', name: 'a-api-x' } });
     expect(found.message).toContain('kubectl get node gone says how its node does');
-  });
-});
-
-describe('a StatefulSet', () => {
-  const current = { ...up, currentRevision: 'r2', updateRevision: 'r2' };
-
-  it('is complete when every replica is ready at the present revision', () => {
-    expect(set.look(scope({ objects: [stored(set, {}, current)] })).is).toBe('ready');
-    const old = { ...current, currentRevision: 'r1', updatedReplicas: 0 };
-    expect(set.look(scope({ objects: [stored(set, {}, old)] })).is).toBe('progressing');
-  });
-
-  it.each([
-    { what: 'nothing is said yet', status: {} },
-    { what: 'the change is not seen yet', status: { ...current, observedGeneration: 1 } },
-    { what: 'a replica is not ready', status: { ...current, readyReplicas: 0 } },
-    { what: 'a replica too many is left', status: { ...current, replicas: 2 } },
-    { what: 'a replica is of the old revision', status: { ...current, currentRevision: 'r1', updatedReplicas: 0 } },
-  ])('is not complete where $what', ({ status }) => {
-    const found = set.look(scope({ objects: [stored(set, {}, status)] }));
-    expect(found).toMatchObject({ is: 'progressing', settled: false });
-  });
-
-  it('is applied again where what is wanted has changed: image, replicas or configuration', () => {
-    const objects = [stored(set, {}, current)];
-    for (const spec of [{ image: 'image:2' }, { replicas: 2 }, { config: 'other' }]) {
-      expect(set.look(scope({ objects, spec })).due).toMatchObject({
-        verb: 'apply',
-        why: 'what is wanted has changed',
-      });
-    }
-    expect(set.look(scope({ objects })).due).toBeUndefined();
-  });
-
-  it('is made again without its Pods when its volumes are to grow', () => {
-    const objects = [stored(set, {}, current)];
-    expect(set.look(scope({ objects, spec: { size: '20Gi' } })).due).toMatchObject({
-      verb: 'delete',
-      type: Builtin.StatefulSet,
-      propagation: 'Orphan',
-    });
-    expect(set.look(scope({ objects, spec: { size: '10240Mi' } })).due?.verb).not.toBe('delete');
-  });
-
-  it('has a Pod of an older revision deleted that cannot come up, and no other', () => {
-    const broken = { containerStatuses: [{ name: 'api', state: { waiting: { reason: 'ImagePullBackOff' } } }] };
-    const labelled = (hash: string, status: object) => {
-      const made = pod('api', status);
-      return {
-        ...made,
-        metadata: { ...made.metadata, labels: { ...made.metadata.labels, 'controller-revision-hash': hash } },
-      };
-    };
-    const objects = [stored(set, {}, { ...current, currentRevision: 'r1', updatedReplicas: 0, readyReplicas: 0 })];
-    expect(set.look(scope({ objects: [...objects, labelled('r1', broken)] })).due).toMatchObject({
-      verb: 'delete',
-      type: Builtin.Pod,
-    });
-    expect(set.look(scope({ objects: [...objects, labelled('r2', broken)] })).due).toBeUndefined();
-    expect(set.look(scope({ objects: [...objects, labelled('r1', { phase: 'Running' })] })).due).toBeUndefined();
   });
 });
 

@@ -1,0 +1,68 @@
+import { cliFor } from './cli.ts';
+import { isReady, testCloud, type TestCloud } from './cloud.ts';
+import { LeaderElector } from '../../src/runtime/lease.ts';
+import type { Cli } from '../../src/cli/cli.ts';
+import { run } from '../../src/cli/run.ts';
+
+/** `kubectl openstack` before a simulated cluster, and what its last command has printed. */
+
+export let cloud: TestCloud;
+export let out: string;
+export let err: string;
+export let cli: Cli;
+
+/** Another cluster, and nothing said yet. */
+export async function openTerminal(options?: Parameters<typeof testCloud>[0]): Promise<void> {
+  cloud = await testCloud(options);
+  [out, err] = ['', ''];
+  cli = cliFor({ client: cloud.admin, clock: cloud.clock }, (text) => void (out += text), {
+    connect: () => Promise.resolve({ client: cloud.admin, namespace: 'default' }),
+    complain: (text) => void (err += text),
+  });
+}
+
+export function override(parts: Partial<Cli>): void {
+  cli = { ...cli, ...parts };
+}
+
+/** Time passes only while the command waits for it. */
+export async function say(...args: string[]): Promise<number> {
+  [out, err] = ['', ''];
+  let code: number | undefined;
+  const ended = run(args, cli).then((ends) => (code = ends));
+  await cloud.clock.until(() => code !== undefined, 600_000);
+  return ended;
+}
+
+/** An operator with its Lease; ends when called. */
+export async function lead(): Promise<() => Promise<void>> {
+  const { clock, random } = cloud;
+  const operator = await cloud.start();
+  const campaign = new AbortController();
+  const ignore = (): void => {};
+  const elector = new LeaderElector({
+    client: cloud.admin,
+    clock,
+    random,
+    namespace: 'operator',
+    name: 'openstack-operator',
+    identity: 'test',
+    onGained: ignore,
+    onLost: ignore,
+    onError: ignore,
+  });
+  const led = elector.run(campaign.signal);
+  return async () => {
+    campaign.abort();
+    let isOver = false;
+    void Promise.all([operator.stop(), led]).then(() => (isOver = true));
+    await clock.until(() => isOver, 60_000);
+  };
+}
+
+export async function bringUp(): Promise<() => Promise<void>> {
+  const stop = await lead();
+  for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(kind, kind.toLowerCase());
+  await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
+  return stop;
+}
