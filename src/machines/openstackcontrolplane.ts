@@ -26,7 +26,7 @@ import { placement } from './placement.ts';
 import { rabbitmq } from './rabbitmq.ts';
 
 /** What the control plane says of a service, so that its block does not. */
-const refs = [
+const ofTheWhole = [
   'mariadbRef',
   'rabbitmqRef',
   'memcachedRef',
@@ -43,10 +43,10 @@ const refs = [
   'tls',
 ];
 const decided: Readonly<Record<string, readonly string[]>> = {
-  Keystone: [...refs, 'region'],
-  Glance: [...refs, 'storageType', 'cephPoolName'],
-  Neutron: [...refs, 'mechanism', 'novaMetadataHost'],
-  Nova: [...refs, 'ephemeralStorage'],
+  Keystone: [...ofTheWhole, 'region'],
+  Glance: [...ofTheWhole, 'storageType', 'cephPoolName'],
+  Neutron: [...ofTheWhole, 'mechanism', 'novaMetadataHost'],
+  Nova: [...ofTheWhole, 'ephemeralStorage'],
 };
 
 /** Those with an API, by their block. */
@@ -57,13 +57,13 @@ const apis = publicApis(services);
 const clusterFlags = Object.values(ofClusters);
 
 function block(kind: Kind, more: z.ZodRawShape = {}) {
-  const without = decided[kind.declaration.kind] ?? refs;
+  const without = decided[kind.declaration.kind] ?? ofTheWhole;
   const fields = blockOf(kind, without).extend(more);
   return ruled(fields.default(fields.parse({})), kind, [...without, ...clusterFlags]);
 }
 
 function optionalBlock(kind: Kind) {
-  return ruled(blockOf(kind, refs).optional(), kind, [...refs, ...clusterFlags]);
+  return ruled(blockOf(kind, ofTheWhole).optional(), kind, [...ofTheWhole, ...clusterFlags]);
 }
 
 const spec = z.strictObject({

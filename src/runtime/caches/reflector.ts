@@ -7,7 +7,7 @@ import { isNewer, type Store } from './store.ts';
 
 /**
  * Keeps a store equal to what the server has of one (type, selector).
- * Works until its signal aborts, whatever happens; every failure goes to `onError`.
+ * Works until its signal aborts, whatever happens; failures go to `onError`, but for a type that is known to be missing.
  *
  *     list, page by page ──▶ watch ──▶ closed: list one; watch again from the last version
  *              ▲               ├─────▶ failed, silent, Expired ──┐

@@ -38,7 +38,7 @@ interface Generated<Spec> {
 }
 
 /**
- * A Secret with random data, made once and kept for ever. Lost, it is made anew, unless it cannot be replaced; changed
+ * A Secret with random data, kept until it is rotated. Lost, it is made anew, unless it cannot be replaced; changed
  * by somebody, that is reported. It outlives its resource.
  */
 export function generated<Spec>(part: Generated<Spec>): Child<Spec> {

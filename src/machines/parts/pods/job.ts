@@ -56,9 +56,9 @@ interface Task<Spec> {
 }
 
 /**
- * A Job that runs once for each key. Its fixed name is the lock: another run begins only when the Job and its Pods are
- * gone. A failed one is replaced after a pause that doubles; one whose key changed is replaced at once if it never
- * started, and waited for if it did.
+ * A Job that runs once for each key, and again where another run or other data has undone that. Its fixed name is the lock:
+ * another run begins only when the Job and its Pods are gone. A failed one is replaced after a pause that doubles; one whose
+ * key changed is replaced at once if it never started, and waited for if it did.
  */
 export function job<Spec>(task: Task<Spec>): Child<Spec> {
   const child: Child<Spec> = {
