@@ -74,6 +74,7 @@ export default defineConfig({
           page('Pages and API', '/web'),
           page('Monitoring', '/monitoring'),
           page('Sizing', '/sizing'),
+          page('What the operator costs', '/cost'),
           page('Backup', '/backup'),
           page('What disturbances cost', '/life'),
         ],
