@@ -142,14 +142,10 @@ function cloudSection(cloud: Cloud, stories: Html, now: number): Html {
 function othersSection(others: readonly Summary[], stories: Html, isBesides: boolean): Html {
   const ready = readyIn(others);
   return html`<section aria-label="Other resources">
-    ${
-      isBesides
-        ? html`<h2>
-            Not part of a cloud
-            <span class="note">${ready} of ${others.length} Ready</span>
-          </h2>`
-        : ''
-    }
+    <h2>
+      ${isBesides ? 'Not part of a cloud' : 'Resources'}
+      <span class="note">${ready} of ${others.length} Ready</span>
+    </h2>
     ${stories}
   </section>`;
 }
