@@ -165,7 +165,7 @@ function yamlIn(text: string): unknown {
 
 async function sendPage(request: Request, response: Response, page: Page, assets: Assets): Promise<void> {
   response.set('Cache-Control', 'no-store');
-  await sendText(request, response, 'html', documentFor(page, assets));
+  await sendText(request, response, 'html', documentFor(page, assets, response.locals['hasSession'] === true));
 }
 
 /** Under paths that name their content, so that a browser asks for them once. */

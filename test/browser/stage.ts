@@ -173,6 +173,7 @@ export async function serve(
   epoch: string,
   access: Access,
   dryRun = untried,
+  signsIn = false,
 ): Promise<{ http: HttpServer; pages: { close: () => void } }> {
   let pages = { close: (): void => {} };
   const http = await serveHttp({
@@ -182,7 +183,7 @@ export async function serve(
     readiness: {},
     metrics: new Registry(),
     mount: (app) =>
-      (pages = mountWeb(app, { view, clock: systemClock, access, dryRunFor: () => dryRun, epoch, folder })),
+      (pages = mountWeb(app, { view, clock: systemClock, access, dryRunFor: () => dryRun, epoch, folder, signsIn })),
   });
   return { http, pages };
 }

@@ -37,7 +37,12 @@ function emptyApp(): Express {
   const app = express();
   app.disable('x-powered-by');
   app.use(
-    helmet({ contentSecurityPolicy: { useDefaults: false, directives: policy }, strictTransportSecurity: false }),
+    helmet({
+      contentSecurityPolicy: { useDefaults: false, directives: policy },
+      strictTransportSecurity: false,
+      // With none at all, browsers say `Origin: null` of our own forms.
+      referrerPolicy: { policy: 'same-origin' },
+    }),
   );
   return app;
 }

@@ -22,6 +22,7 @@ export function mountSignIn(app: Express, clock: Clock, access: Access, send: Se
     if (cookieIn(request, formerCookie) !== undefined) response.clearCookie(formerCookie, { path: '/' });
     const token = sessions.tokenOf(cookieIn(request, nameFor(request)));
     if (token !== undefined) request.headers.authorization ??= `Bearer ${token}`;
+    response.locals['hasSession'] = token !== undefined;
     next();
   });
   app.get('/sign-in', async (request: Request, response: Response) => {

@@ -22,7 +22,11 @@ const places = [
 ] as const;
 
 /** A whole document around the body of a page. */
-export function documentFor({ title, path, follows, body }: Page, { style, script }: Assets): string {
+export function documentFor(
+  { title, path, follows, body }: Page,
+  { style, script }: Assets,
+  hasSession: boolean,
+): string {
   const here = (place: string): boolean => (place === '/' ? path === '/' : path.startsWith(place));
   return html`<!doctype html>
 <html lang="en">
@@ -40,7 +44,7 @@ export function documentFor({ title, path, follows, body }: Page, { style, scrip
 <header class="top"><strong>openstack-operator</strong>
 <nav aria-label="Pages">${places.map(([place, name]) => html`<a href="${place}" ${here(place) ? html` aria-current="page"` : ''}>${name}</a>`)}</nav>
 <span class="live" id="live" role="status" aria-live="polite"></span>
-<button type="button" id="theme" hidden>Dark</button>
+<button type="button" id="theme" hidden>Dark</button>${hasSession ? html`<form method="post" action="/sign-out"><button>Sign out</button></form>` : ''}
 </header>
 <div id="stale" role="alert"></div>
 <main id="main" tabindex="-1">${body}</main>
