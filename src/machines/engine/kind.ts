@@ -157,3 +157,18 @@ export function defineKind<S extends z.ZodObject, const Uses extends string = ne
   };
   return kind as unknown as Kind;
 }
+
+/** By the spec, which the cache keeps from one status to the next, and shares among resources of a kind that have the same. */
+const parsedSpecs = new WeakMap<object, { readonly kind: Kind; readonly spec: object | string }>();
+
+/** A spec as it is stored, checked and defaulted; or what is wrong with it. */
+export function parsedSpec(kind: Kind, said: object): object | string {
+  const known = parsedSpecs.get(said);
+  if (known?.kind === kind) return known.spec;
+  const { data, error } = kind.declaration.spec.safeParse(said);
+  const spec =
+    error?.issues.map(({ path, message }) => `${['spec', ...path].join('.')}: ${message}`).join('; ') ??
+    (data as object);
+  if (typeof said === 'object') parsedSpecs.set(said, { kind, spec });
+  return spec;
+}

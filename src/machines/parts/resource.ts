@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
 import type { Child } from '../engine/child.ts';
-import { OF_ANOTHER, type Kind } from '../engine/kind.ts';
+import { OF_ANOTHER, parsedSpec, type Kind } from '../engine/kind.ts';
 import { objectFor } from '../engine/ownership.ts';
 import { childName, type Scope } from '../engine/scope.ts';
 import { availabilityOf, peerTrouble } from '../engine/status/peers.ts';
@@ -30,14 +30,7 @@ export function resource<Spec>(part: ResourcePart<Spec>): Child<Spec> {
     id: part.id,
     type: part.kind.type,
     want: (scope, self) => ({ object: { ...objectFor(scope, self, part.id), spec: part.spec(scope) ?? {} } }),
-    complete: (wanted, live) => {
-      const { spec } = part.kind.declaration;
-      if (!spec.safeParse(live).success) return undefined;
-      const whole = spec.safeParse(wanted).data;
-      // How many there are is left to whoever scales it where this resource does not say.
-      const isLeft = part.kind.plan.scales !== undefined && (wanted as { replicas?: number }).replicas === undefined;
-      return isLeft ? { ...whole, replicas: (live as { replicas?: number }).replicas } : whole;
-    },
+    complete: (wanted, live) => completed(part.kind, wanted as Scaled, live as Scaled | undefined),
     judge: (scope, live) => judge(scope, part, live),
   });
   const wanted = optional(child, (scope) => {
@@ -56,6 +49,25 @@ export function resource<Spec>(part: ResourcePart<Spec>): Child<Spec> {
       return { ...found, is: 'progressing', reason: 'Waiting', message: held, rolling: true };
     },
   };
+}
+
+interface Scaled {
+  readonly replicas?: number;
+}
+
+/** By the live spec, which stays the same object while its status is written. */
+const completions = new WeakMap<object, { readonly text: string; readonly whole: object | undefined }>();
+
+/** What is wanted, with every default; undefined where the live one cannot be read. */
+function completed(kind: Kind, wanted: Scaled, live: Scaled | undefined): object | undefined {
+  if (live === undefined || typeof parsedSpec(kind, live) === 'string') return undefined;
+  const text = JSON.stringify(wanted);
+  let known = completions.get(live);
+  if (known?.text !== text)
+    completions.set(live, (known = { text, whole: kind.declaration.spec.safeParse(wanted).data }));
+  // How many there are is left to whoever scales it where this resource does not say.
+  const isLeft = kind.plan.scales !== undefined && wanted.replicas === undefined;
+  return isLeft ? { ...known.whole, replicas: live.replicas } : known.whole;
 }
 
 function judge<Spec>(scope: Scope<Spec>, { id }: ResourcePart<Spec>, live: KubeObject): Judgement {

@@ -39,9 +39,9 @@ beforeAll(async () => {
   parses = parsing.mock.calls.length;
 });
 
-it('parses a spec once, however often its status is written', () => {
+it('parses a spec once as it is stored and once as its control plane wants it, however often its status is written', () => {
   expect(looks).toBeGreaterThan(10);
-  expect(parses).toBe(1);
+  expect(parses).toBe(2);
 });
 
 it('digests each version of a Secret once, though the answer and the watch both tell of it', () => {

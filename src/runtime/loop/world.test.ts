@@ -51,6 +51,6 @@ it('the spec of a resource is read once, whoever asks for it', () => {
     metadata: { name: 'a' },
     spec: { replicas: 0 },
   };
-  expect(parse(memcached, cr)).toBe(parse(memcached, cr));
+  expect(parse(memcached, { ...cr, status: {} })).toMatchObject(parse(memcached, cr) as object);
   expect(reads).toHaveBeenCalledTimes(1);
 });

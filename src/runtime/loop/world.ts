@@ -1,7 +1,7 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { Annotation, Label } from '../../machines/engine/annotations.ts';
 import { membersOf, type Note } from '../../machines/engine/child.ts';
-import type { Kind } from '../../machines/engine/kind.ts';
+import { parsedSpec, type Kind } from '../../machines/engine/kind.ts';
 import { isProven, readLedger, unprovenRecord, type Ledger } from '../../machines/engine/ledger.ts';
 import { controllerOf, isAdopted } from '../../machines/engine/ownership.ts';
 import { isKnown, proofOf, recordProof } from '../../machines/engine/proof.ts';
@@ -195,22 +195,8 @@ function tooLarge({ unreadBytes }: Partial<UnreadView>): string | undefined {
   return `spec: it is ${is} KiB large, and none above ${most} KiB is read: take options out of extraConfig`;
 }
 
-/** By the spec, which the cache keeps from one status to the next, and shares among resources of a kind that have the same. */
-const parsedSpecs = new WeakMap<object, { readonly kind: Kind; readonly spec: object | string }>();
-
 /** The resource with its spec checked and defaulted, or what is wrong with it. */
 export function parse(kind: Kind, cr: KubeObject): Resource<unknown> | string {
   const spec = tooLarge(cr) ?? parsedSpec(kind, cr['spec'] ?? {});
   return typeof spec === 'string' ? spec : ({ ...cr, spec } as Resource<unknown>);
-}
-
-function parsedSpec(kind: Kind, said: object): object | string {
-  const known = parsedSpecs.get(said);
-  if (known?.kind === kind) return known.spec;
-  const { data, error } = kind.declaration.spec.safeParse(said);
-  const spec =
-    error?.issues.map(({ path, message }) => `${['spec', ...path].join('.')}: ${message}`).join('; ') ??
-    (data as object);
-  if (typeof said === 'object') parsedSpecs.set(said, { kind, spec });
-  return spec;
 }
