@@ -1,4 +1,3 @@
-import { it } from 'vitest';
 import type { KubeObject } from '../../src/kube/object.ts';
 import { GROUP } from '../../src/machines/engine/resource.ts';
 import { kinds } from '../../src/machines/index.ts';

@@ -1,4 +1,4 @@
-import { live, marksOf, pod, scopeWith } from './scope.ts';
+import { live, marksOf, scopeWith } from './scope.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import type { Child } from '../../src/machines/engine/child.ts';
 import { directPod } from '../../src/machines/parts/pods/pod-spec.ts';

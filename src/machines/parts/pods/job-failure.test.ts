@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { now, pod } from '../../../../test/support/scope.ts';
-import { sync, look, key, jobFor, ended } from '../../../../test/support/some-job.ts';
+import { look, key, jobFor, ended } from '../../../../test/support/some-job.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import type { Finding } from '../../engine/child.ts';
 import { keyText } from '../../engine/ledger.ts';

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { digest, live, now, otherDigest, pod } from '../../../../test/support/scope.ts';
 import {
   type Spec,
-  sync,
   given,
   look,
   key,

@@ -1,6 +1,6 @@
 import type { V1DeploymentSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
-import { digest, live, now, otherDigest, pod } from '../../../../test/support/scope.ts';
+import { digest, now, otherDigest, pod } from '../../../../test/support/scope.ts';
 import { type Spec, scope, common, api, set, stored, up, once } from '../../../../test/support/some-workload.ts';
 import { type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
