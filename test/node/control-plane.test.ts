@@ -271,7 +271,8 @@ describe('A whole cloud on a real node', () => {
   it('comes back by itself when all that holds data is killed, and when MariaDB crashes', async () => {
     const change = () => killPods(...Object.keys(workloads.stores));
     await disturb({ what: 'cache, broker and databases killed', change, mayFail: asked });
-    await wasDown(`RabbitMQ/${name}-rabbitmq`, `Pod/${name}-rabbitmq-0`);
+    // Its next Pod is named only if that runs by the time at which the outage is noted.
+    await wasDown(`RabbitMQ/${name}-rabbitmq`, `(StatefulSet|Pod)/${name}-rabbitmq`);
     await disturb({ what: 'MariaDB crashed', change: () => crashPod(`${name}-mariadb-0`), mayFail: asked });
     expect(await restarts()).toEqual([`${name}-mariadb-0`]);
   });
