@@ -101,7 +101,7 @@ if [ "$kwok_nodes" -gt 0 ]; then
 fi
 wait_for 60 "kube-controller-manager ready" kube-controller-manager answers "https://127.0.0.1:$manager_port/healthz"
 wait_for 60 "kube-scheduler ready" kube-scheduler answers "https://127.0.0.1:$scheduler_port/healthz"
-[ "$kwok_nodes" = 0 ] || wait_for 60 "$kwok_nodes simulated node(s) Ready" kwok kubectl wait --for=condition=Ready node -l type=kwok --timeout=1s
+[ "$kwok_nodes" = 0 ] || wait_for 60 "$kwok_nodes simulated node(s) Ready" kwok kubectl wait --for=condition=Ready node -l type=kwok --timeout=20s
 wait_for 30 "namespace default usable" kube-controller-manager kubectl -n default get serviceaccount default
 if [ "$kwok_nodes" -gt 0 ]; then   # a new policy takes effect a little later: ask in a namespace nobody uses
   kubectl annotate --overwrite namespace kube-public sim/probe=on >/dev/null
