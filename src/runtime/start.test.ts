@@ -1,0 +1,20 @@
+import { expect, it } from 'vitest';
+import { isReady, testCloud } from '../../test/support/cloud.ts';
+import type { KubeClient } from '../kube/client.ts';
+import { Builtin } from '../kube/object.ts';
+import { sleep } from '../kube/ports.ts';
+
+it('lists each type once as it starts and leads, though one list takes a minute', async () => {
+  const cloud = await testCloud();
+  const quick = cloud.world.client();
+  const list: KubeClient['list'] = async (type, options) => {
+    if (type === Builtin.Pod) await sleep(cloud.clock, 60_000);
+    return quick.list(type, options);
+  };
+  const client = new Proxy(quick, { get: (to, name) => (name === 'list' ? list : Reflect.get(to, name).bind(to)) });
+  const { caches } = await cloud.start({ client });
+  await cloud.apply('Memcached', 'memcached');
+  expect(await cloud.clock.until(() => isReady(cloud.cr('Memcached', 'memcached')), 70_000)).toBe(true);
+  const served = caches.reflectors.filter(({ isServed }) => isServed);
+  expect(new Set(served.map(({ stats }) => stats.lists))).toEqual(new Set([1]));
+});
