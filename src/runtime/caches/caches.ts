@@ -100,6 +100,13 @@ export class Caches {
     return this.#store(type)?.byIndex('owner', `${namespace}/${kind.toLowerCase()}/${name}`) ?? [];
   }
 
+  /** Objects of the same resource and component as this one: the Pods of a Job, for instance. */
+  beside(type: ResourceType, object: KubeObject): KubeObject[] {
+    const componentOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[Label.component];
+    const all = ownersOf(object).flatMap((owner) => this.#store(type)?.byIndex('owner', owner) ?? []);
+    return all.filter((one) => componentOf(one) === componentOf(object));
+  }
+
   /** All resources of a kind in a namespace. */
   inNamespace(type: ResourceType, namespace: string): KubeObject[] {
     return this.#store(type)?.byIndex('namespace', namespace) ?? [];
@@ -202,13 +209,13 @@ type Indexers = Record<string, (object: KubeObject) => readonly string[]>;
 
 const indexByNamespace: Indexers = { namespace: (object) => [object.metadata.namespace ?? ''] };
 
-const indexByOwner: Indexers = {
-  owner: ({ metadata: { namespace, labels } }) => {
-    const kind = labels?.[Label.name];
-    const name = labels?.[Label.instance];
-    return kind === undefined || name === undefined ? [] : [`${namespace}/${kind}/${name}`];
-  },
-};
+const indexByOwner: Indexers = { owner: ownersOf };
+
+function ownersOf({ metadata: { namespace, labels } }: KubeObject): string[] {
+  const kind = labels?.[Label.name];
+  const name = labels?.[Label.instance];
+  return kind === undefined || name === undefined ? [] : [`${namespace}/${kind}/${name}`];
+}
 
 function unheardOf(type: ResourceType, { metadata: { namespace, name, resourceVersion } }: KubeObject): string {
   return `${resourceName(type)} ${namespace}/${name} is at version ${resourceVersion}, which its watch has passed by without a word`;

@@ -34,12 +34,11 @@ export async function conclude(run: Run, { cr, view: seen, decision }: Look): Pr
   const laterMs = !isOnlyWords ? 0 : outageDue === undefined ? pace.waitMs(key) : Math.max(0, outageDue - clock.now());
   try {
     if (isNews && laterMs === 0) {
-      pace.writes(key, status);
       const written = await hands.client.replace(kind.type, { ...cr, status }, { subresource: 'status', signal });
       hands.remember(kind.type, written);
+      pace.wrote(key);
     }
   } catch (error) {
-    pace.doubt(key);
     if (isApiError(error, 'Conflict')) await isCurrent(context, kind, cr, signal);
     if (isApiError(error, 'Conflict', 'NotFound')) return { result: 'again' };
     return { result: 'failed', error, terminal: false };

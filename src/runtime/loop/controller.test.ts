@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { kinds } from '../../machines/index.ts';
 import type { Caches } from '../caches/caches.ts';
@@ -7,7 +7,6 @@ import type { Change } from '../caches/store.ts';
 import { systemClock } from '../system.ts';
 import type { ReconcileContext } from './context.ts';
 import { Controller } from './controller.ts';
-import { Pace } from './pace.ts';
 import { WorkQueue } from './queue.ts';
 
 const type = (name: string) => kinds.find(({ declaration }) => declaration.kind === name)!.type;
@@ -65,21 +64,20 @@ const glance: KubeObject = {
 };
 
 /** Keys that wait at once after the change, and those that do two seconds later. */
-function woken(before: Standing, after: Standing, origin: 'watch' | 'write'): Promise<[string[], string[]]> {
-  return wokenBy(type('Keystone'), { old: keystone(before), new: keystone(after), origin });
+function woken(before: Standing, after: Standing): Promise<[string[], string[]]> {
+  return wokenBy(type('Keystone'), { old: keystone(before), new: keystone(after), origin: 'watch' });
 }
 
-async function wokenBy(
-  changed: ResourceType,
-  change: Change,
-  clock = new VirtualClock(),
-  pace = new Pace(clock),
-): Promise<[string[], string[]]> {
+/** `there`: what the caches have besides a Glance that uses this Keystone. */
+async function wokenBy(changed: ResourceType, change: Change, ...there: KubeObject[]): Promise<[string[], string[]]> {
+  const clock = new VirtualClock();
   const queue = new WorkQueue({ clock });
   const caches = {
     inNamespace: (of: unknown) => (of === type('Glance') ? [glance] : []),
+    get: (_: unknown, { name }: ObjectRef) => there.find(({ metadata }) => metadata.name === name),
+    beside: () => there,
   } as unknown as Caches;
-  const context = { pace } as ReconcileContext;
+  const context = {} as ReconcileContext;
   const mayBegin = async (): Promise<boolean> => true;
   const onOutcome = (): void => {};
   const controller = new Controller({ kinds, caches, queue, clock, context, mayBegin, timeoutMs: 0, onOutcome });
@@ -96,7 +94,11 @@ async function wokenBy(
 
 const own = `Keystone/${namespace}/cloud-keystone`;
 const others = [`Glance/${namespace}/cloud-glance`, `OpenStackControlPlane/${namespace}/cloud`];
-const used = [`MariaDB/${namespace}/cloud-mariadb`, `Memcached/${namespace}/cloud-memcached`];
+const mariadb = (name: string, metadata: object = {}): KubeObject => ({
+  apiVersion: 'openstack.k8s.io/v1alpha1',
+  kind: 'MariaDB',
+  metadata: { namespace, name, ...metadata },
+});
 
 describe('A changed resource', () => {
   it.each<[string, Standing, Standing]>([
@@ -105,50 +107,34 @@ describe('A changed resource', () => {
     ['needs a person', {}, { stalled: true }],
     ['was looked at after a change', { generation: 2 }, { generation: 2, seen: 2 }],
   ])('wakes those that build on it at once when it %s', async (_, before, after) => {
-    expect(await woken(before, after, 'watch')).toEqual([[...others, own].toSorted(), []]);
+    expect(await woken(before, after)).toEqual([[...others, own].toSorted(), []]);
   });
 
-  it('wakes also those that it uses when its spec changes', async () => {
-    expect(await woken({}, { generation: 2 }, 'watch')).toEqual([[...others, ...used, own].toSorted(), []]);
-  });
-
-  it('wakes also what it used before: that may be waiting to be used no more', async () => {
-    const old = keystone({});
+  it('wakes what it uses or used before where that is being deleted, and so may be waiting to be used no more', async () => {
     const fresh = { ...keystone({ generation: 2 }), spec: { mariadbRef: 'other', memcachedRef: 'cloud-memcached' } };
-    const [now] = await wokenBy(type('Keystone'), { old, new: fresh, origin: 'watch' });
-    expect(now).toContain(`MariaDB/${namespace}/other`);
-    expect(now).toContain(`MariaDB/${namespace}/cloud-mariadb`);
+    const change = { old: keystone({}), new: fresh, origin: 'watch' } as const;
+    const used = async (metadata: object): Promise<string[]> => {
+      const there = [mariadb('cloud-mariadb', metadata), mariadb('other', metadata)];
+      const [now] = await wokenBy(type('Keystone'), change, ...there);
+      return now.filter((key) => key.startsWith('MariaDB/'));
+    };
+    expect(await used({ deletionTimestamp: 't' })).toEqual(['MariaDB/cloud/cloud-mariadb', 'MariaDB/cloud/other']);
+    expect(await used({})).toEqual([]);
   });
 
   it.each<[string, Standing, Standing]>([
     ['a sentence', { message: 'a Pod is missing' }, { message: 'two Pods are missing' }],
     ['a state', { state: 'DBCreated' }, { state: 'DBSynced' }],
   ])('has %s of its status repeated by others two seconds later', async (_, before, after) => {
-    expect(await woken(before, after, 'write')).toEqual([[], others]);
+    expect(await woken(before, after)).toEqual([[own], others]);
   });
 
-  it('is no news to itself by its own status, whether the answer or the watch tells of it first', async () => {
-    const [old, fresh] = [keystone({}), keystone({ ready: true })];
-    const clock = new VirtualClock();
-    const pace = new Pace(clock);
-    pace.writes(own, fresh['status']);
-    for (const origin of ['write', 'watch'] as const)
-      expect(await wokenBy(type('Keystone'), { old, new: fresh, origin }, clock, pace)).toEqual([others, []]);
-  });
-
-  it('is news to itself when its finalizer is taken away, whatever the status says', async () => {
-    const old = keystone({ ready: true });
-    const clock = new VirtualClock();
-    const pace = new Pace(clock);
-    pace.writes(own, old['status']);
-    const held = { ...old, metadata: { ...old.metadata, finalizers: ['a'] } };
-    const [now] = await wokenBy(type('Keystone'), { old: held, new: old, origin: 'watch' }, clock, pace);
-    expect(now).toContain(own);
-  });
-
-  it('is no news to itself by its own status, and to nobody when nothing changed', async () => {
-    expect(await woken({}, {}, 'write')).toEqual([[], []]);
-    expect(await woken({}, {}, 'watch')).toEqual([[own], []]);
+  it('is news to itself alone when it is held, or its finalizer is taken away', async () => {
+    const free = keystone({ ready: true });
+    const hold = { finalizers: ['a'], annotations: { 'openstack.k8s.io/operator': 'b' } };
+    const held = { ...free, metadata: { ...free.metadata, ...hold } };
+    expect(await wokenBy(type('Keystone'), { old: free, new: held, origin: 'watch' })).toEqual([[own], []]);
+    expect(await wokenBy(type('Keystone'), { old: held, new: free, origin: 'watch' })).toEqual([[own], []]);
   });
 });
 
@@ -215,6 +201,21 @@ describe('A changed child', () => {
     ['a Job that will be complete', Builtin.Job, job({}), job({ conditions: [{ type: 'SuccessCriteriaMet' }] })],
   ])('wakes nobody: %s', async (_, changed, before, after) => {
     expect(await wokenBy(changed, { old: before, new: after, origin: 'watch' })).toEqual([[], []]);
+  });
+
+  it('wakes its owner later when it is a Job that says what its Pod has said, and at once when it says more', async () => {
+    const ended = child(
+      'Pod',
+      { phase: 'Succeeded' },
+      { labels: { ...labels, 'batch.kubernetes.io/controller-uid': 'c' } },
+    );
+    const by = (type: string, metadata: object = {}) => {
+      const fresh = job({ conditions: [{ type, status: 'True' }] }, metadata);
+      return wokenBy(Builtin.Job, { old: job({}), new: fresh, origin: 'watch' }, ended);
+    };
+    expect(await by('Complete')).toEqual([[], [own]]);
+    expect(await by('Complete', { annotations: { a: 'b' } })).toEqual([[own], []]);
+    expect(await by('Failed')).toEqual([[own], []]);
   });
 
   it('wakes its owner when it goes, and later when it comes up as it should', async () => {

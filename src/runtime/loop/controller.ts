@@ -1,72 +1,65 @@
+import type { Hands } from '../../effects/ports.ts';
 import { isApiError } from '../../kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { sleep, type Clock } from '../../kube/ports.ts';
 import type { Kind } from '../../machines/engine/kind.ts';
 import type { Caches } from '../caches/caches.ts';
 import type { Change } from '../caches/store.ts';
+import { Calls } from './calls.ts';
 import type { ReconcileContext } from './context.ts';
-import { keyFor, ownerKey } from './keys.ts';
+import { keyFor, ownerKey, refOfKey } from './keys.ts';
 import { paceMs } from './pace.ts';
 import type { WorkQueue } from './queue.ts';
 import { reconcile } from './reconcile.ts';
 import type { Outcome } from './run.ts';
-import { asked, digestsOf, essence, identity, isSameButStatus, weightOf, wording } from './weight.ts';
+import { digestsOf, identity, weightOf, weightToOthers, type Weight } from './weight.ts';
 import { parse, secretsOf } from './world.ts';
 
 /** A resource that a person has to mend is looked at again this often even if nothing is seen to change. */
 const terminalPauseMs = 60_000;
 
+/** The key of a resource, if there is one, and what a change is to it. */
+type Concern = readonly [string | undefined, Weight];
+
 /** Turns changes in the cluster into keys, and works on them: never two workers on one key. */
 export class Controller {
   readonly #options: ControllerOptions;
+  readonly #calls: Calls;
 
   constructor(options: ControllerOptions) {
     this.#options = options;
+    this.#calls = new Calls(options.queue);
   }
 
   /** Enqueues what a change concerns: the resource itself, the owner of a child, and those that use a resource. */
   changed(type: ResourceType, change: Change): void {
-    const { queue, kinds, context } = this.#options;
-    const kind = kinds.find((candidate) => candidate.type === type);
+    const kind = this.#options.kinds.find((candidate) => candidate.type === type);
     const priority = change.origin === 'list' && change.old === undefined ? 'low' : 'normal';
-    if (kind === undefined) {
-      const weight = weightOf(type, change.old, change.new);
-      if (weight === 'none') return;
-      const owners = [change.old, change.new].map((object) => object && ownerKey(kinds, object));
-      for (const key of new Set(owners)) {
-        // What a reconcile has written itself it has seen: it looks again before it ends.
-        if (key === undefined || change.origin === 'write') continue;
-        if (weight === 'words') queue.addAfter(key, paceMs, priority);
-        else queue.add(key, priority);
-      }
-      if (digestsOf(change.old) !== digestsOf(change.new)) {
-        for (const key of this.#usersOfOwner((change.new ?? change.old)!)) queue.add(key, priority);
-      }
-      return;
+    for (const [key, weight] of kind === undefined ? this.#ofChild(type, change) : this.#ofResource(kind, change)) {
+      if (key === undefined || weight === 'none') continue;
+      this.#calls.add(key, { about: change.new, priority, afterMs: weight === 'words' ? paceMs : 0 });
     }
-    const object = change.new ?? change.old;
+  }
+
+  *#ofChild(type: ResourceType, { old, new: fresh }: Change): Iterable<Concern> {
+    const { kinds, caches } = this.#options;
+    const weight = weightOf(type, old, fresh, (job) => caches.beside(Builtin.Pod, job));
+    for (const object of [old, fresh]) if (object !== undefined) yield [ownerKey(kinds, object), weight];
+    if (digestsOf(old) !== digestsOf(fresh)) for (const key of this.#usersOfOwner((fresh ?? old)!)) yield [key, 'news'];
+  }
+
+  *#ofResource(kind: Kind, { old, new: fresh }: Change): Iterable<Concern> {
+    const object = fresh ?? old;
     if (object === undefined) return;
-    const own = keyFor(kind.declaration.kind, object);
-    const isDecisive = essence(change.old) !== essence(change.new);
-    // Our own status writes are no news to ourselves; what a control plane asks of it is.
-    const isOurs =
-      change.origin === 'write'
-        ? asked(change.old) === asked(change.new)
-        : context.pace.hasWritten(own, object['status']) && isSameButStatus(change.old, change.new);
-    if (!isOurs) queue.add(own, priority);
-    if (!isDecisive && wording(change.old) === wording(change.new)) return;
-    const owner = ownerKey(kinds, object);
-    for (const key of [
-      ...(owner === undefined ? [] : [owner]),
-      ...this.#users(kind, object.metadata.namespace ?? '', object.metadata.name),
-    ]) {
-      if (isDecisive) queue.add(key, priority);
-      else queue.addAfter(key, paceMs, priority);
-    }
-    if (identity(change.old) === identity(change.new)) return;
-    // What it used before may be waiting for it to let go.
-    for (const one of [change.old, change.new])
-      if (one !== undefined) for (const key of this.#used(kind, one)) queue.add(key, priority);
+    yield [keyFor(kind.declaration.kind, object), 'news'];
+    const weight = weightToOthers(old, fresh);
+    if (weight === 'none') return;
+    yield [ownerKey(this.#options.kinds, object), weight];
+    for (const key of this.#users(kind, object.metadata.namespace ?? '', object.metadata.name)) yield [key, weight];
+    if (identity(old) === identity(fresh)) return;
+    // What it used before may be waiting for it to let go; one that waits already says for whom.
+    for (const one of [old, fresh])
+      if (one !== undefined) for (const key of this.#used(kind, one)) if (this.#isGoing(key)) yield [key, 'news'];
   }
 
   /** Looks at every resource at once, however long it would have waited after failures. */
@@ -94,10 +87,9 @@ export class Controller {
   }
 
   async #work(signal: AbortSignal): Promise<void> {
-    const { queue, clock, context, kinds, onOutcome, timeoutMs } = this.#options;
+    const { queue, clock, context, onOutcome, timeoutMs } = this.#options;
     for (let key = await queue.get(); key !== undefined; key = await queue.get()) {
-      const name = key.slice(0, key.indexOf('/'));
-      const kind = kinds.find((candidate) => candidate.declaration.kind === name);
+      const kind = this.#kindOf(key);
       if (kind !== undefined && (await this.#options.mayBegin())) {
         const begun = clock.monotonic();
         const outcome = await this.#attempt(kind, key, signal, context, timeoutMs);
@@ -122,7 +114,13 @@ export class Controller {
     signal.addEventListener('abort', stop, { once: true });
     const cancel = this.#options.clock.after(timeoutMs, stop);
     try {
-      return await reconcile(context, kind, key, limit.signal);
+      return await this.#calls.during(key, (answered) => {
+        const remember: Hands['remember'] = (type, object) => {
+          context.hands.remember(type, object);
+          answered(object);
+        };
+        return reconcile({ ...context, hands: { ...context.hands, remember } }, kind, key, limit.signal);
+      });
     } catch (error) {
       return { result: 'failed', error, terminal: false };
     } finally {
@@ -153,9 +151,21 @@ export class Controller {
 
   /** A Secret of one resource may stand in the configuration of those that use it. */
   *#usersOfOwner(secret: KubeObject): Iterable<string> {
-    const [name = '', namespace = '', owner = ''] = (ownerKey(this.#options.kinds, secret) ?? '').split('/');
-    const kind = this.#options.kinds.find((candidate) => candidate.declaration.kind === name);
-    if (kind !== undefined) yield* this.#users(kind, namespace, owner);
+    const key = ownerKey(this.#options.kinds, secret) ?? '';
+    const [kind, { namespace, name }] = [this.#kindOf(key), refOfKey(key)];
+    if (kind !== undefined) yield* this.#users(kind, namespace, name);
+  }
+
+  #isGoing(key: string): boolean {
+    const kind = this.#kindOf(key);
+    return (
+      kind !== undefined && this.#options.caches.get(kind.type, refOfKey(key))?.metadata.deletionTimestamp !== undefined
+    );
+  }
+
+  #kindOf(key: string): Kind | undefined {
+    const name = key.slice(0, key.indexOf('/'));
+    return this.#options.kinds.find((candidate) => candidate.declaration.kind === name);
   }
 
   /** Resources that use the one of this name. */

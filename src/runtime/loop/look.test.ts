@@ -26,11 +26,15 @@ vi.mock('../caches/slim.ts', async (original) => {
 let parses = 0;
 let cloud: TestCloud;
 let looks = 0;
+const reconciled: string[] = [];
 
 beforeAll(async () => {
   const parsing = vi.spyOn(nova.declaration.spec, 'safeParse');
   cloud = await testCloud();
-  const outcome = (kind: string): void => void (looks += kind === 'Nova' ? 1 : 0);
+  const outcome = (kind: string): void => {
+    reconciled.push(kind);
+    if (kind === 'Nova') looks += 1;
+  };
   await cloud.start({ hooks: { outcome } });
   const { spec } = parse(readFileSync('samples/controlplane-minimal.yaml', 'utf8')) as { spec: object };
   await cloud.apply('OpenStackControlPlane', 'cloud', spec);
@@ -42,6 +46,10 @@ beforeAll(async () => {
 it('parses a spec once as it is stored and once as its control plane wants it, however often its status is written', () => {
   expect(looks).toBeGreaterThan(10);
   expect(parses).toBe(2);
+});
+
+it('looks at a Memcached as it is made and as its Pod comes up: not for its own writes, nor for the five that come to use it', () => {
+  expect(reconciled.filter((kind) => kind === 'Memcached').length).toBeLessThanOrEqual(3);
 });
 
 it('digests each version of a Secret once, though the answer and the watch both tell of it', () => {

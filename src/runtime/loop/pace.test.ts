@@ -7,26 +7,14 @@ describe('The pace of a status', () => {
     const clock = new VirtualClock();
     const pace = new Pace(clock);
     expect(pace.waitMs('a')).toBe(0);
-    pace.writes('a', {});
+    pace.wrote('a');
     expect([pace.waitMs('a'), pace.waitMs('b')]).toEqual([2000, 0]);
     await clock.advance(800);
-    pace.writes('b', {});
+    pace.wrote('b');
     await clock.advance(1200);
     expect([pace.waitMs('a'), pace.waitMs('b')]).toEqual([0, 800]);
-    pace.writes('a', {});
+    pace.wrote('a');
     expect([pace.waitMs('a'), pace.waitMs('b')]).toEqual([2000, 800]);
-  });
-
-  it('knows what it wrote last', () => {
-    const pace = new Pace(new VirtualClock());
-    pace.writes('a', { state: 'Pending' });
-    pace.writes('a', { state: 'Ready' });
-    expect(pace.hasWritten('a', { state: 'Ready' })).toBe(true);
-    expect(pace.hasWritten('a', { state: 'Pending' })).toBe(false);
-    expect(pace.hasWritten('b', undefined)).toBe(false);
-    // Its write was not answered: one that arrives late would else stay, though all has changed since.
-    pace.doubt('a');
-    expect(pace.hasWritten('a', { state: 'Ready' })).toBe(false);
   });
 });
 

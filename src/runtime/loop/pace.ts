@@ -8,10 +8,10 @@ import type { Status } from '../../machines/engine/status/stored.ts';
  */
 export const paceMs = 2000;
 
-/** When the status of each resource was written last, and which. */
+/** When the status of each resource was written last. */
 export class Pace {
   readonly #clock: Clock;
-  readonly #last = new Map<string, { readonly at: number; readonly status: unknown }>();
+  readonly #last = new Map<string, number>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -20,30 +20,19 @@ export class Pace {
   /** Milliseconds until other words may be written; 0 means now. */
   waitMs(key: string): number {
     const last = this.#last.get(key);
-    return last === undefined ? 0 : Math.max(0, last.at + paceMs - this.#clock.monotonic());
+    return last === undefined ? 0 : Math.max(0, last + paceMs - this.#clock.monotonic());
   }
 
-  /** `status` is being written now. */
-  writes(key: string, status: unknown): void {
+  /** Its status was written just now. */
+  wrote(key: string): void {
     const now = this.#clock.monotonic();
     // In order of time: what is older than the pace is at the front.
-    for (const [known, { at }] of this.#last) {
+    for (const [known, at] of this.#last) {
       if (at + paceMs > now) break;
       this.#last.delete(known);
     }
     this.#last.delete(key);
-    this.#last.set(key, { at: now, status });
-  }
-
-  /** Nobody knows whether it was written, or will be: that the watch tells of it is news then. */
-  doubt(key: string): void {
-    this.#last.delete(key);
-  }
-
-  /** Whether this is what was written last: the watch may tell of it before the answer to the write does. */
-  hasWritten(key: string, status: unknown): boolean {
-    const last = this.#last.get(key);
-    return last !== undefined && isDeepStrictEqual(last.status, status);
+    this.#last.set(key, now);
   }
 }
 

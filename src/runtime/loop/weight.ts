@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { Annotation } from '../../machines/engine/annotations.ts';
 import type { SecretView } from '../../machines/engine/scope.ts';
-import { standingOf } from '../../machines/parts/pods/job.ts';
+import { courseOf, standingOf } from '../../machines/parts/pods/job.ts';
 import { meaningOf, outcomeOf } from '../../machines/parts/pods/pods.ts';
 import {
   type Counts,
@@ -18,13 +19,26 @@ import {
 export type Weight = 'none' | 'words' | 'news';
 
 /** Kubelets and controllers write more often than anything changes by which a decision goes. */
-export function weightOf(type: ResourceType, old: KubeObject | undefined, fresh: KubeObject | undefined): Weight {
+export function weightOf(
+  type: ResourceType,
+  old: KubeObject | undefined,
+  fresh: KubeObject | undefined,
+  podsOf: (job: KubeObject) => readonly KubeObject[],
+): Weight {
   if (fresh === undefined) return 'news';
   if (type === Builtin.Pod) return weightOfPod(old, fresh);
   if (old === undefined) return 'news';
-  if (type === Builtin.Job) return isDeepStrictEqual(standingOf(old), standingOf(fresh)) ? 'none' : 'news';
+  if (type === Builtin.Job) return weightOfJob(old, fresh, podsOf);
   const stateOf = rollouts.get(type);
   return stateOf !== undefined && isDeepStrictEqual(reached(old, stateOf), reached(fresh, stateOf)) ? 'words' : 'news';
+}
+
+function weightOfJob(old: KubeObject, fresh: KubeObject, podsOf: (job: KubeObject) => readonly KubeObject[]): Weight {
+  if (isDeepStrictEqual(standingOf(old), standingOf(fresh))) return 'none';
+  // Its Pod is heard of first, and whoever waited has gone on by now.
+  const isSameJob = isDeepStrictEqual(standingOf({ ...old, status: {} }), standingOf({ ...fresh, status: {} }));
+  const confirms = isSameJob && courseOf(fresh, []) === 'done' && courseOf(old, podsOf(old)) === 'done';
+  return confirms ? 'words' : 'news';
 }
 
 function weightOfPod(old: KubeObject | undefined, fresh: KubeObject): Weight {
@@ -75,21 +89,16 @@ export function identity(cr: KubeObject | undefined): string {
   return JSON.stringify([uid, generation, deletionTimestamp]);
 }
 
-/** The same, with what a person or a control plane writes beside the spec. */
-export function asked(cr: KubeObject | undefined): string {
-  const { annotations, labels } = cr?.metadata ?? {};
-  return JSON.stringify([identity(cr), annotations, labels]);
+/** What a change of a resource is to its owner, and to those that use it. */
+export function weightToOthers(old: KubeObject | undefined, fresh: KubeObject | undefined): Weight {
+  if (old === undefined || fresh === undefined || essence(old) !== essence(fresh)) return 'news';
+  return wording(old) === wording(fresh) ? 'none' : 'words';
 }
 
-export function isSameButStatus(old: KubeObject | undefined, fresh: KubeObject | undefined): boolean {
-  const rest = (cr: KubeObject): object => ({ ...cr, metadata: { ...cr.metadata, resourceVersion: '' }, status: {} });
-  return old !== undefined && fresh !== undefined && isDeepStrictEqual(rest(old), rest(fresh));
-}
-
-/** What of a resource others go by: not the wording of its status. */
-export function essence(cr: KubeObject | undefined): string {
-  if (cr === undefined) return '';
-  const { uid, generation = 0, deletionTimestamp, annotations, labels, finalizers } = cr.metadata;
+/** What of a resource others go by: not the wording of its status, nor that it is held. */
+function essence(cr: KubeObject): string {
+  const { uid, generation = 0, deletionTimestamp, labels } = cr.metadata;
+  const { [Annotation.operator]: _, ...annotations } = cr.metadata.annotations ?? {};
   const status = (cr['status'] ?? {}) as CommonStatus;
   const standing = ['Ready', 'Available', 'Stalled'].map((name) =>
     (status.conditions ?? []).some(
@@ -105,7 +114,6 @@ export function essence(cr: KubeObject | undefined): string {
     deletionTimestamp,
     annotations,
     labels,
-    finalizers,
     isSeen,
     standing,
     Object.entries(status).filter(([name]) => !common.includes(name)),
@@ -113,7 +121,7 @@ export function essence(cr: KubeObject | undefined): string {
 }
 
 /** What others repeat of its status in their own. */
-export function wording(cr: KubeObject | undefined): string {
-  const { state, conditions = [] } = (cr?.['status'] ?? {}) as CommonStatus;
+function wording(cr: KubeObject): string {
+  const { state, conditions = [] } = (cr['status'] ?? {}) as CommonStatus;
   return JSON.stringify([state, conditions.find(({ type }) => type === 'Ready')?.message]);
 }

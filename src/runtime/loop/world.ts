@@ -55,11 +55,11 @@ export function recordOf(
   if (id === undefined || found === undefined)
     return { secret: undefined, durable: undefined, isDoubtful: false, lacksProof: false, prove };
   const { annotations = {} } = found.metadata;
-  const isVouchedFor = isAdopted(cr, found) || isKnown(storedLedger(cr), id, found);
-  const isOurs = isVouchedFor || annotations[Annotation.proof] === proofOf(prover, 'Secret', called);
+  const isVouchedFor = (): boolean => isAdopted(cr, found) || isKnown(storedLedger(cr), id, found);
+  const isOurs = annotations[Annotation.proof] === proofOf(prover, 'Secret', called) || isVouchedFor();
   const record = annotations[Annotation.record];
   const isProvenRecord = isProven(record, prove);
-  const isBelieved = isOurs && (isProvenRecord || isVouchedFor);
+  const isBelieved = isOurs && (isProvenRecord || isVouchedFor());
   return {
     secret: isOurs ? found : undefined,
     durable: !isBelieved ? undefined : isProvenRecord ? record : unprovenRecord(record),
