@@ -119,7 +119,9 @@ async function many(place: Place, count: number): Promise<void> {
     `${count} control planes in ${count} namespaces: all Ready after ${seconds.toFixed(1)} s, ` +
       `${each(operator.pid, cpu)} CPU-s each (budget 0.6); resident ${operator.residentMiB().toFixed(0)} MiB`,
   );
-  console.log(`  CPU-s each of ${others.map((other) => `${other.name} ${each(other.pid, other.cpu)}`).join(', ')}`);
+  const spent = others.map(({ name, pid, cpu: from }) => ({ name, cost: each(pid, from) }));
+  const together = spent.reduce((sum, { cost }) => sum + Number(cost), 0).toFixed(2);
+  console.log(`  CPU-s each of ${spent.map(({ name, cost }) => `${name} ${cost}`).join(', ')}: ${together} together`);
   console.log(`  ${fairness(place)}`);
   // What is only told in other words follows within a second or two.
   for (let seen = -1; seen !== requests().length; await wait(2500)) seen = requests().length;

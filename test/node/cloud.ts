@@ -7,11 +7,11 @@ export const operatorNamespace = 'openstack-operator';
 const childTypes = 'deployments,statefulsets,services,secrets,persistentvolumeclaims,jobs';
 const managed = ['-l', 'app.kubernetes.io/managed-by=openstack-operator'];
 
-/** As users are told to; there it stays as it is. */
-export async function installOperator(): Promise<void> {
-  await kubectl(['apply', '-f', 'config/namespace.yaml']);
-  await kubectl(['apply', '-k', 'crds/']);
-  await kubectl(['apply', '-k', 'config/']);
+/** As users are told to, from the manifests of this tree; there it stays as it is. */
+export async function installOperator(tree = '.'): Promise<void> {
+  await kubectl(['apply', '-f', `${tree}/config/namespace.yaml`]);
+  await kubectl(['apply', '-k', `${tree}/crds/`]);
+  await kubectl(['apply', '-k', `${tree}/config/`]);
   await kubectl(['rollout', 'status', '-n', operatorNamespace, 'deployment/openstack-operator', within(90)]);
   await leader();
 }
