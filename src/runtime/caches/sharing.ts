@@ -11,29 +11,46 @@ export function shared<T>(value: T, first: unknown, second?: unknown, levels = d
   // Equal texts may be two in memory.
   if (value === first) return first as T;
   if (value === second) return second as T;
-  if (!isComposite(value) || levels === 0) return value;
-  const one = isComposite(first) ? first : undefined;
-  const other = isComposite(second) && second !== first ? second : undefined;
+  if (typeof value !== 'object' || value === null || levels === 0) return value;
+  const made = Array.isArray(value)
+    ? sharedItems(value, itemsOf(first), itemsOf(second), levels - 1)
+    : sharedFields(value as Fields, fieldsOf(first), fieldsOf(second), levels - 1);
+  return (made !== first && made !== second && Object.isFrozen(value) ? Object.freeze(made) : made) as T;
+}
+
+function sharedItems(value: unknown[], one: unknown[] | undefined, other: unknown[] | undefined, levels: number) {
   if (one === undefined && other === undefined) return value;
-  const copy = (Array.isArray(value) ? value.slice() : { ...value }) as Fields;
-  const keys = Object.keys(copy);
-  for (const key of keys) copy[key] = shared(copy[key], own(one, key), own(other, key), levels - 1);
-  if (Object.isFrozen(value)) Object.freeze(copy);
-  return (isAlike(copy, keys, one) ? one : isAlike(copy, keys, other) ? other : copy) as T;
+  const parts = value.map((item, at) => shared(item, one?.[at], other?.[at], levels));
+  return isSameList(parts, one) ? one : isSameList(parts, other) ? other : parts;
 }
 
-function isComposite(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null;
+function sharedFields(value: Fields, one: Fields | undefined, other: Fields | undefined, levels: number) {
+  if (one === undefined && other === undefined) return value;
+  const [keys, items] = [Object.keys(value), Object.values(value)];
+  const [ones, others] = [partsOf(one, keys), partsOf(other, keys)];
+  const parts = items.map((item, at) => shared(item, ones?.items[at], others?.items[at], levels));
+  if (ones?.hasSameKeys === true && isSameList(parts, ones.items)) return one;
+  if (others?.hasSameKeys === true && isSameList(parts, others.items)) return other;
+  const copy = { ...value };
+  keys.forEach((key, at) => (copy[key] = parts[at]));
+  return copy;
 }
 
-function own(fields: Fields | undefined, key: string): unknown {
-  return fields !== undefined && Object.hasOwn(fields, key) ? fields[key] : undefined;
+/** What it has under these keys. They are the same only in the same order: digests are made of the text. */
+function partsOf(fields: Fields | undefined, keys: string[]): { items: unknown[]; hasSameKeys: boolean } | undefined {
+  if (fields === undefined) return undefined;
+  if (isSameList(keys, Object.keys(fields))) return { items: Object.values(fields), hasSameKeys: true };
+  return { items: keys.map((key) => (Object.hasOwn(fields, key) ? fields[key] : undefined)), hasSameKeys: false };
 }
 
-/** In the same order, too: digests are made of their text. */
-function isAlike(value: Fields, keys: readonly string[], other: Fields | undefined): boolean {
-  if (other === undefined || Array.isArray(value) !== Array.isArray(other)) return false;
-  let at = 0;
-  for (const key in other) if (key !== keys[at++] || other[key] !== value[key]) return false;
-  return at === keys.length;
+function isSameList(one: readonly unknown[], other: readonly unknown[] | undefined): boolean {
+  return one.length === other?.length && one.every((item, at) => item === other[at]);
+}
+
+function itemsOf(value: unknown): unknown[] | undefined {
+  return Array.isArray(value) ? value : undefined;
+}
+
+function fieldsOf(value: unknown): Fields | undefined {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Fields) : undefined;
 }

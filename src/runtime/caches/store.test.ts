@@ -283,6 +283,14 @@ describe('Store, where etcd was put back to an earlier copy', () => {
   });
 });
 
+it('makes what a list tells of the parts that it has, before the page is complete', () => {
+  const store = new Store();
+  const [a, b] = ['a', 'b'].map((name) => store.slim(secret(name, 1, { labels: { tier: 'x' } })));
+  expect(b?.metadata.labels).toBe(a?.metadata.labels);
+  relist(store, 10, secret('a', 1));
+  expect(store.slim(secret('a', 1))).toBe(store.get(ref('a')));
+});
+
 describe('Store, indexes', () => {
   const indexed = (): Store =>
     new Store({ indexers: { tier: (object) => Object.values(object.metadata.labels ?? {}) } });

@@ -1,4 +1,5 @@
 import type { KubeObject, ObjectRef } from '../../kube/object.ts';
+import { Index } from './store-index.ts';
 import { shared } from './sharing.ts';
 
 /**
@@ -13,12 +14,11 @@ import { shared } from './sharing.ts';
  * Objects handed out are shared and may be stale: never change one.
  */
 export class Store<T extends KubeObject = KubeObject> {
-  /** What is kept of an object; undefined: nothing, as if it were not there. */
-  readonly slim: (object: T) => T | undefined;
+  readonly #slim: (object: T) => T | undefined;
   readonly #hasRoom: (object: T) => boolean;
   readonly #onHandlerError: (error: unknown) => void;
   readonly #objects = new Map<string, T>();
-  readonly #indexes: readonly Index<T>[];
+  readonly #indexes: ReadonlyMap<string, Index<T>>;
   readonly #handlers = new Set<ChangeHandler<T>>();
   /** Versions of our writes that the watch has not reached yet, by key. */
   readonly #ahead = new Map<string, string>();
@@ -30,14 +30,12 @@ export class Store<T extends KubeObject = KubeObject> {
   #last: T | undefined;
 
   constructor(options: StoreOptions<T> = {}) {
-    this.slim = options.transform ?? stripNoise;
+    this.#slim = options.transform ?? stripNoise;
     this.#hasRoom = options.hasRoom ?? (() => true);
     this.#onHandlerError = options.onHandlerError ?? rethrowLater;
-    this.#indexes = Object.entries(options.indexers ?? {}).map(([name, valuesOf]) => ({
-      name,
-      valuesOf,
-      keys: new Map(),
-    }));
+    this.#indexes = new Map(
+      Object.entries(options.indexers ?? {}).map(([name, valuesOf]) => [name, new Index(valuesOf)]),
+    );
   }
 
   get size(): number {
@@ -59,11 +57,20 @@ export class Store<T extends KubeObject = KubeObject> {
     return [...this.#objects.values()];
   }
 
+  /**
+   * What is kept of an object; undefined: nothing, as if it were not there. It is made of the parts of those that are kept
+   * already, at once: the rest of it is garbage while that is cheap, though a page of a list takes long.
+   */
+  slim(object: T): T | undefined {
+    const slim = this.#slim(object);
+    return slim === undefined ? undefined : (this.#last = shared(slim, this.get(object.metadata), this.#last));
+  }
+
   /** Objects for which the indexer `name` gives `value`, in no particular order. */
   byIndex(name: string, value: string): T[] {
-    const index = this.#indexes.find((candidate) => candidate.name === name);
+    const index = this.#indexes.get(name);
     if (index === undefined) throw new Error(`no index ${name}`);
-    return Array.from(index.keys.get(value) ?? [], (key) => this.#objects.get(key)!);
+    return index.get(value);
   }
 
   /**
@@ -185,20 +192,12 @@ export class Store<T extends KubeObject = KubeObject> {
     else this.#put(key, kept, origin);
   }
 
-  #put(key: string, told: T, origin: ChangeOrigin): void {
-    if (this.#isKnown(key, told)) return;
+  #put(key: string, object: T, origin: ChangeOrigin): void {
+    if (this.#isKnown(key, object)) return;
     const old = this.#objects.get(key);
-    if (old === undefined && !this.#hasRoom(told)) return;
-    const object = (this.#last = shared(told, old, this.#last));
-    if (old !== undefined) this.#unindex(key, old);
+    if (old === undefined && !this.#hasRoom(object)) return;
     this.#objects.set(key, object);
-    for (const index of this.#indexes) {
-      for (const value of index.valuesOf(object)) {
-        const keys = index.keys.get(value);
-        if (keys === undefined) index.keys.set(value, new Set([key]));
-        else keys.add(key);
-      }
-    }
+    for (const index of this.#indexes.values()) index.replace(old, object);
     this.#tell(old === undefined ? { new: object, origin } : { old, new: object, origin });
   }
 
@@ -210,19 +209,9 @@ export class Store<T extends KubeObject = KubeObject> {
   #remove(key: string, origin: ChangeOrigin): void {
     const old = this.#objects.get(key);
     if (old === undefined) return;
-    this.#unindex(key, old);
+    for (const index of this.#indexes.values()) index.replace(old, undefined);
     this.#objects.delete(key);
     this.#tell({ old, origin });
-  }
-
-  #unindex(key: string, object: T): void {
-    for (const index of this.#indexes) {
-      for (const value of index.valuesOf(object)) {
-        const keys = index.keys.get(value);
-        keys?.delete(key);
-        if (keys?.size === 0) index.keys.delete(value);
-      }
-    }
   }
 
   #tell(change: Change<T>): void {
@@ -267,12 +256,6 @@ export interface Listing<T extends KubeObject> {
   add(object: T, version: string): void;
   /** Returns what was known when the list was asked for, where the list is of an earlier state. */
   end(version: string): string | undefined;
-}
-
-interface Index<T extends KubeObject> {
-  readonly name: string;
-  readonly valuesOf: (object: T) => readonly string[];
-  readonly keys: Map<string, Set<string>>;
 }
 
 /** Compares two resource versions as decimal integers of any size. */
