@@ -21,7 +21,7 @@ import {
   type ObjectRef,
   type ResourceType,
 } from '../../kube/object.ts';
-import type { Clock } from '../../kube/ports.ts';
+import { sleep, type Clock } from '../../kube/ports.ts';
 import { errorFromStatus, isStatus, type Subject } from './api-status.ts';
 import type { KubeAccess } from './config.ts';
 import { openConnections, retire, type Connections } from './connections.ts';
@@ -63,7 +63,7 @@ export class HttpKubeClient implements KubeClient {
       if (kept !== undefined) items.push(kept as T);
     };
     const { shell, bytes } = await this.#answer(call, options, (body, deadline) =>
-      readJsonList(heard(body, deadline), take),
+      readJsonList(heard(body, deadline, this.#options.clock), take),
     );
     return { ...(shell as KubeList<T>), items, bytes };
   }
@@ -356,11 +356,26 @@ function startDeadline(clock: Clock, ms: number, outer: AbortSignal | undefined)
   };
 }
 
-/** A list may be long: what counts is that more of it comes. */
-async function* heard(chunks: AsyncIterable<Uint8Array>, deadline: Deadline): AsyncGenerator<Uint8Array, void> {
+/** Of a list, so much is read before others have a turn: some milliseconds' worth. */
+const turnBytes = 32_768;
+
+/**
+ * A list may be long: what counts is that more of it comes. Where it comes faster than it is read, a megabyte of it would be
+ * read in one turn of the event loop, while the Lease and the probes wait.
+ */
+async function* heard(
+  chunks: AsyncIterable<Uint8Array>,
+  deadline: Deadline,
+  clock: Clock,
+): AsyncGenerator<Uint8Array, void> {
+  let bytes = 0;
   for await (const chunk of chunks) {
     deadline.extend();
     yield chunk;
+    bytes += chunk.length;
+    if (bytes < turnBytes) continue;
+    bytes = 0;
+    await sleep(clock, 0);
   }
 }
 

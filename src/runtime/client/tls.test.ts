@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { deployment, json, ref } from '../../../test/support/answering.ts';
-import { Builtin } from '../../kube/object.ts';
+import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { systemClock } from '../system.ts';
 import { HttpKubeClient } from './client.ts';
 import { Credentials } from './credentials.ts';
@@ -49,6 +49,33 @@ it('the client trusts the server by its CA, keeps its connection, and opens a ne
     tls.closeAllConnections();
     tls.close();
     await rm(dir, { recursive: true });
+  }
+});
+
+it('the client lets others have a turn while a long list comes faster than it is read', async () => {
+  const items = Array.from({ length: 4000 }, (_, at) => ({ metadata: { name: `n${at}` }, data: 'x'.repeat(1000) }));
+  const tls = createServer({ cert: certificate, key: certificateKey }, (_request, response) =>
+    json(response, 200, { metadata: { resourceVersion: '7' }, items }),
+  );
+  await new Promise<void>((resolve) => tls.listen(0, '127.0.0.1', resolve));
+  const server = `https://127.0.0.1:${(tls.address() as AddressInfo).port}`;
+  const credentials = new Credentials({ server, 'certificate-authority-data': btoa(certificate) }, {}, systemClock);
+  const client = new HttpKubeClient(
+    { server, namespace: undefined, proxy: undefined, credentials },
+    { clock: systemClock },
+  );
+  let [inThisTurn, most] = [0, 0];
+  const each = (item: KubeObject): KubeObject => {
+    if (inThisTurn++ === 0) setImmediate(() => (inThisTurn = 0));
+    most = Math.max(most, inThisTurn);
+    return item;
+  };
+  try {
+    expect((await client.list(Builtin.Secret, { each })).items).toHaveLength(4000);
+    expect(most).toBeLessThan(400);
+  } finally {
+    await client.close();
+    tls.close();
   }
 });
 
