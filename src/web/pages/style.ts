@@ -43,7 +43,7 @@ input, select, textarea, form button { font: inherit; color: var(--text); backgr
 .uses text { text-anchor: start; } .uses .name { font-size: 13px; } .uses .edge { stroke-width: 1.5; } .uses .edge.held { stroke-width: 3; } .uses .done > rect { stroke-width: 1.25; } .uses .state > rect { stroke-width: 1.5; } .uses .awaited > rect { stroke-width: 4; }
 .cloud { border-top: 1px solid color-mix(in srgb, var(--line) 45%, transparent); padding-top: 2px; margin-top: 14px; } .cloud > h2 { font-size: 19px; margin-top: 12px; } h2 .note { font-size: 14px; font-weight: 400; }
 article.card { border-left-width: 5px; } .card.person { border-left-color: var(--failed); } .card h3 { font-size: 16px; margin: 0 0 6px; } .card h3 .note { font-size: 14px; font-weight: 400; } .card p { margin: 6px 0; } .card > :last-child { margin-bottom: 0; }
-.cards.kinds { grid-template-columns: repeat(auto-fill, minmax(165px, 1fr)); gap: 10px; } .kinds .card { padding: 8px 12px; }
+.cards.kinds { grid-template-columns: repeat(auto-fill, minmax(min(205px, 100%), 1fr)); gap: 10px; } .kinds .card { padding: 8px 12px; }
 .timeline { margin: 12px 0 6px; } .timeline.many { display: grid; grid-template-columns: max-content 1fr; gap: 2px 14px; align-items: center; font-size: 14px; } .timeline.many .ticks { grid-column: 2; }
 .lane { display: block; width: 100%; height: 26px; } .lane .serving { fill: var(--done); } .lane .changing { fill: var(--active); } .lane .paused { fill: var(--paused); } .lane .partly { fill: var(--waiting); } .lane .down { fill: var(--failed); }
 .ticks { display: flex; justify-content: space-between; color: var(--line); font-size: 13px; } .partly { color: var(--waiting); }
