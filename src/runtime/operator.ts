@@ -16,11 +16,11 @@ import { Controller } from './loop/controller.ts';
 import { EndingNamespaces } from './loop/endings.ts';
 import { keyFor } from './loop/keys.ts';
 import { Pace } from './loop/pace.ts';
-import { WorkQueue, type QueueHooks } from './loop/queue.ts';
 import { Recorder } from './loop/recorder.ts';
 import { Redactor } from './loop/redact.ts';
 import { Refusals } from './loop/refusals.ts';
 import type { Outcome } from './loop/run.ts';
+import { WorkQueue, type QueueHooks } from './queue/queue.ts';
 import { createView, type OperatorView } from './serving/view.ts';
 
 export interface OperatorOptions {

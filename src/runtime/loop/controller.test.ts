@@ -4,10 +4,10 @@ import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { kinds } from '../../machines/index.ts';
 import type { Caches } from '../caches/caches.ts';
 import type { Change } from '../caches/store.ts';
+import { WorkQueue } from '../queue/queue.ts';
 import { systemClock } from '../system.ts';
 import type { ReconcileContext } from './context.ts';
 import { Controller } from './controller.ts';
-import { WorkQueue } from './queue.ts';
 
 const type = (name: string) => kinds.find(({ declaration }) => declaration.kind === name)!.type;
 const namespace = 'cloud';

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Builtin } from '../../kube/object.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
-import { WorkQueue } from '../loop/queue.ts';
+import { WorkQueue } from '../queue/queue.ts';
 import { createMetrics, type Metrics } from './metrics.ts';
 
 let clock: VirtualClock;

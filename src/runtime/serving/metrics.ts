@@ -4,7 +4,7 @@ import type { Clock } from '../../kube/ports.ts';
 import type { ReflectorStats } from '../caches/reflector.ts';
 import type { RequestInfo } from '../client/client.ts';
 import { version } from '../../version.ts';
-import type { QueueHooks } from '../loop/queue.ts';
+import type { QueueHooks } from '../queue/queue.ts';
 
 /**
  * A registry with what this operator measures: under the names and labels of controller-runtime where it has one, so
