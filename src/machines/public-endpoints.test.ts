@@ -119,7 +119,12 @@ describe('A Gateway before APIs with TLS', () => {
       }
       return holds();
     };
-    for (let round = 0; round < 200 && !(await cloud.clock.until(look, 10_000)); round++) await answer('True');
+    for (let round = 0; round < 200; round++) {
+      // The clock goes from timer to timer, and none of the operator's may be so near.
+      cloud.clock.after(10_000, () => {});
+      if (await cloud.clock.until(look, 10_000)) break;
+      await answer('True');
+    }
     expect(holds(), `${modes()}: ${conditionOf(cr(), 'Ready')?.message}`).toBe(true);
   }
 

@@ -32,6 +32,10 @@ export async function rendered(): Promise<Rendered> {
   const alone = kinds.map(({ type }) => type.kind).filter((kind) => kind !== 'OpenStackControlPlane');
   const missing = alone.filter((kind) => !resources.some((resource) => resource.kind === kind));
   if (missing.length > 0) throw new Error(`samples/ has none of ${missing.join(', ')}`);
+  // A Job that has ended before the broker spoke TLS would be compared with files that it never read.
+  const broker = resources.filter(({ kind }) => kind === 'RabbitMQ');
+  for (const { kind, metadata, spec } of broker) await cloud.apply(kind, metadata.name, spec);
+  await cloud.clock.until(() => broker.every(({ kind, metadata }) => isReady(cloud.cr(kind, metadata.name))));
   for (const { kind, metadata, spec } of resources) await cloud.apply(kind, metadata.name, spec);
   const isUp = () => resources.every(({ kind, metadata }) => isReady(cloud.cr(kind, metadata.name)));
   if (!(await cloud.clock.until(isUp, 1_200_000))) {

@@ -212,6 +212,7 @@ describe('An issuer of cert-manager', () => {
     await secure({ issuerRef, caSecretName: 'root' });
     await goesOverTo(first);
 
+    await until(() => pods().every(({ metadata }) => metadata.deletionTimestamp === undefined));
     const old = pods().map(({ metadata }) => metadata.uid);
     // Of the same name, and with another key.
     await issue(second, (texts) => ({ ...texts, 'ca.crt': '' }));
