@@ -194,11 +194,11 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     rewind,
     isSynced: () => synced,
     lead: async () => {
-      const asked = clock.monotonic();
+      const newSince = clock.monotonic() - 5_000;
       await filled;
       // Who stood by may have a watch that has been silent for a while, and would begin on what it showed last. What was
       // listed since it leads is new enough, however long the other lists have taken.
-      await Promise.race([caches.relisted(5_000 + clock.monotonic() - asked), aborted(working.signal)]);
+      await Promise.race([caches.relisted(clock.monotonic() - newSince), aborted(working.signal)]);
       void goRounds();
       await controller.run(workers, working.signal);
     },

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isReady, testCloud } from '../../test/support/cloud.ts';
+import { isReady, testCloud, withOther } from '../../test/support/cloud.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { Builtin } from '../kube/object.ts';
 import { sleep } from '../kube/ports.ts';
@@ -11,8 +11,7 @@ it('lists each type once as it starts and leads, though one list takes a minute'
     if (type === Builtin.Pod) await sleep(cloud.clock, 60_000);
     return quick.list(type, options);
   };
-  const client = new Proxy(quick, { get: (to, name) => (name === 'list' ? list : Reflect.get(to, name).bind(to)) });
-  const { caches } = await cloud.start({ client });
+  const { caches } = await cloud.start({ client: withOther(quick, { list }) });
   await cloud.apply('Memcached', 'memcached');
   expect(await cloud.clock.until(() => isReady(cloud.cr('Memcached', 'memcached')), 70_000)).toBe(true);
   const served = caches.reflectors.filter(({ isServed }) => isServed);

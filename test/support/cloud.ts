@@ -112,3 +112,8 @@ interface Definition {
     readonly schema: { readonly openAPIV3Schema: { properties: Record<string, object> } };
   }[];
 }
+
+/** The same client, but for these verbs. */
+export function withOther(client: KubeClient, verbs: Partial<KubeClient>): KubeClient {
+  return new Proxy(client, { get: (to, name) => Reflect.get(verbs, name) ?? Reflect.get(to, name).bind(to) });
+}

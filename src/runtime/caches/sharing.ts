@@ -18,19 +18,19 @@ export function shared<T>(value: T, first: unknown, second?: unknown, levels = d
   return (made !== first && made !== second && Object.isFrozen(value) ? Object.freeze(made) : made) as T;
 }
 
-function sharedItems(value: unknown[], one: unknown[] | undefined, other: unknown[] | undefined, levels: number) {
-  if (one === undefined && other === undefined) return value;
-  const parts = value.map((item, at) => shared(item, one?.[at], other?.[at], levels));
-  return isSameList(parts, one) ? one : isSameList(parts, other) ? other : parts;
+function sharedItems(value: unknown[], first: unknown[] | undefined, second: unknown[] | undefined, levels: number) {
+  if (first === undefined && second === undefined) return value;
+  const parts = value.map((item, at) => shared(item, first?.[at], second?.[at], levels));
+  return isSameList(parts, first) ? first : isSameList(parts, second) ? second : parts;
 }
 
-function sharedFields(value: Fields, one: Fields | undefined, other: Fields | undefined, levels: number) {
-  if (one === undefined && other === undefined) return value;
+function sharedFields(value: Fields, first: Fields | undefined, second: Fields | undefined, levels: number) {
+  if (first === undefined && second === undefined) return value;
   const [keys, items] = [Object.keys(value), Object.values(value)];
-  const [ones, others] = [partsOf(one, keys), partsOf(other, keys)];
-  const parts = items.map((item, at) => shared(item, ones?.items[at], others?.items[at], levels));
-  if (ones?.hasSameKeys === true && isSameList(parts, ones.items)) return one;
-  if (others?.hasSameKeys === true && isSameList(parts, others.items)) return other;
+  const [ofFirst, ofSecond] = [partsOf(first, keys), partsOf(second, keys)];
+  const parts = items.map((item, at) => shared(item, ofFirst?.items[at], ofSecond?.items[at], levels));
+  if (ofFirst?.hasSameKeys === true && isSameList(parts, ofFirst.items)) return first;
+  if (ofSecond?.hasSameKeys === true && isSameList(parts, ofSecond.items)) return second;
   const copy = { ...value };
   keys.forEach((key, at) => (copy[key] = parts[at]));
   return copy;

@@ -58,12 +58,14 @@ export class Store<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * What is kept of an object; undefined: nothing, as if it were not there. It is made of the parts of those that are kept
-   * already, at once: the rest of it is garbage while that is cheap, though a page of a list takes long.
+   * What would be kept of an object; undefined: nothing, as if it were not there. It is made of the parts of its last version
+   * and of the object before it, here and not as it is stored: a page of a list holds next to nothing while it is read.
    */
   slim(object: T): T | undefined {
     const slim = this.#slim(object);
-    return slim === undefined ? undefined : (this.#last = shared(slim, this.get(object.metadata), this.#last));
+    if (slim === undefined) return undefined;
+    this.#last = shared(slim, this.get(object.metadata), this.#last);
+    return this.#last;
   }
 
   /** Objects for which the indexer `name` gives `value`, in no particular order. */

@@ -129,6 +129,14 @@ describe('A changed resource', () => {
     expect(await woken(before, after)).toEqual([[own], others]);
   });
 
+  it('wakes its control plane when somebody makes it an orphan', async () => {
+    const orphan = keystone({});
+    const ownerReferences = [{ apiVersion: 'v1', kind: 'OpenStackControlPlane', name: 'cloud', uid: 'c' }];
+    const old = { ...orphan, metadata: { ...orphan.metadata, ownerReferences } };
+    const [now] = await wokenBy(type('Keystone'), { old, new: orphan, origin: 'watch' });
+    expect(now).toContain(`OpenStackControlPlane/${namespace}/cloud`);
+  });
+
   it('is news to itself alone when it is held, or its finalizer is taken away', async () => {
     const free = keystone({ ready: true });
     const hold = { finalizers: ['a'], annotations: { 'openstack.k8s.io/operator': 'b' } };

@@ -37,7 +37,7 @@ export class Controller {
     const priority = change.origin === 'list' && change.old === undefined ? 'low' : 'normal';
     for (const [key, weight] of kind === undefined ? this.#ofChild(type, change) : this.#ofResource(kind, change)) {
       if (key === undefined || weight === 'none') continue;
-      this.#calls.add(key, { about: change.new, priority, afterMs: weight === 'words' ? paceMs : 0 });
+      this.#calls.add(key, change.new, { priority, afterMs: weight === 'words' ? paceMs : 0 });
     }
   }
 
@@ -57,7 +57,7 @@ export class Controller {
     yield [ownerKey(this.#options.kinds, object), weight];
     for (const key of this.#users(kind, object.metadata.namespace ?? '', object.metadata.name)) yield [key, weight];
     if (identity(old) === identity(fresh)) return;
-    // What it used before may be waiting for it to let go; one that waits already says for whom.
+    // Who uses a resource matters to it only while it is being deleted: it waits for them.
     for (const one of [old, fresh])
       if (one !== undefined) for (const key of this.#used(kind, one)) if (this.#isGoing(key)) yield [key, 'news'];
   }
@@ -114,10 +114,10 @@ export class Controller {
     signal.addEventListener('abort', stop, { once: true });
     const cancel = this.#options.clock.after(timeoutMs, stop);
     try {
-      return await this.#calls.during(key, (answered) => {
+      return await this.#calls.during(key, (wrote) => {
         const remember: Hands['remember'] = (type, object) => {
           context.hands.remember(type, object);
-          answered(object);
+          wrote(object);
         };
         return reconcile({ ...context, hands: { ...context.hands, remember } }, kind, key, limit.signal);
       });

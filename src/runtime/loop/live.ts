@@ -33,7 +33,7 @@ async function isDefinitionEnding(
  * through with all of them before it lets the resource go.
  */
 export async function isStillOwner(
-  { hands }: Pick<ReconcileContext, 'hands'>,
+  { hands, caches }: Pick<ReconcileContext, 'hands' | 'caches'>,
   kind: Kind,
   cr: Resource<unknown>,
   world: World,
@@ -48,7 +48,7 @@ export async function isStillOwner(
     try {
       const live = await hands.client.get(type, refOf(object), { signal });
       if (controllerOf(live)?.uid === cr.metadata.uid) return true;
-      hands.remember(type, live);
+      caches.remember(type, live);
       return false;
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
@@ -100,7 +100,7 @@ async function isTerminating(
  * minute before anybody knows, and who has just become the leader has seen no answer of the server that would have told.
  */
 export async function isCurrent(
-  { hands }: ReconcileContext,
+  { hands, caches }: ReconcileContext,
   kind: Kind,
   cr: KubeObject,
   signal: AbortSignal,
@@ -110,7 +110,8 @@ export async function isCurrent(
     if (live.metadata.uid === cr.metadata.uid && live.metadata.resourceVersion === cr.metadata.resourceVersion) {
       return true;
     }
-    hands.remember(kind.type, live);
+    // Not by its hands: somebody else wrote it, so it calls for a look at once, whatever the back-off is.
+    caches.remember(kind.type, live);
     return false;
   } catch (error) {
     if (isApiError(error, 'NotFound')) return false;

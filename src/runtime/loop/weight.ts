@@ -35,10 +35,11 @@ export function weightOf(
 
 function weightOfJob(old: KubeObject, fresh: KubeObject, podsOf: (job: KubeObject) => readonly KubeObject[]): Weight {
   if (isDeepStrictEqual(standingOf(old), standingOf(fresh))) return 'none';
-  // Its Pod is heard of first, and whoever waited has gone on by now.
-  const isSameJob = isDeepStrictEqual(standingOf({ ...old, status: {} }), standingOf({ ...fresh, status: {} }));
-  const confirms = isSameJob && courseOf(fresh, []) === 'done' && courseOf(old, podsOf(old)) === 'done';
-  return confirms ? 'words' : 'news';
+  const butStatus = (job: KubeObject): unknown => standingOf({ ...job, status: {} });
+  const saysDone = courseOf(fresh, []) === 'done';
+  // Its Pod is mostly heard of first, and whoever waited has gone on by now.
+  const wasKnownDone = courseOf(old, podsOf(old)) === 'done';
+  return saysDone && wasKnownDone && isDeepStrictEqual(butStatus(old), butStatus(fresh)) ? 'words' : 'news';
 }
 
 function weightOfPod(old: KubeObject | undefined, fresh: KubeObject): Weight {
@@ -97,7 +98,7 @@ export function weightToOthers(old: KubeObject | undefined, fresh: KubeObject | 
 
 /** What of a resource others go by: not the wording of its status, nor that it is held. */
 function essence(cr: KubeObject): string {
-  const { uid, generation = 0, deletionTimestamp, labels } = cr.metadata;
+  const { uid, generation = 0, deletionTimestamp, labels, ownerReferences } = cr.metadata;
   const { [Annotation.operator]: _, ...annotations } = cr.metadata.annotations ?? {};
   const status = (cr['status'] ?? {}) as CommonStatus;
   const standing = ['Ready', 'Available', 'Stalled'].map((name) =>
@@ -114,6 +115,7 @@ function essence(cr: KubeObject): string {
     deletionTimestamp,
     annotations,
     labels,
+    ownerReferences,
     isSeen,
     standing,
     Object.entries(status).filter(([name]) => !common.includes(name)),

@@ -17,7 +17,7 @@ async function waitingAfter(work: Work): Promise<number> {
   const queue = new WorkQueue({ clock: new VirtualClock() });
   const calls = new Calls(queue);
   const tell = (about: KubeObject | undefined, key = 'own') =>
-    calls.add(key, { about, priority: 'normal', afterMs: 0 });
+    calls.add(key, about, { priority: 'normal', afterMs: 0 });
   await calls.during('own', async (answer) => work(tell, answer)).catch(() => {});
   return queue.length;
 }
@@ -34,6 +34,10 @@ describe('What is told while a resource is worked on', () => {
     ['somebody wrote before', (tell, answer) => (tell(secret('1')), tell(secret('2')), answer(secret('2')))],
     ['somebody wrote afterwards', (tell, answer) => (answer(secret('2')), tell(secret('3')))],
     ['another object has that version', (tell, answer) => (answer(secret('2')), tell(secret('2', 'b')))],
+    [
+      'more than is held',
+      (tell, answer) => (answer(secret('2')), Array.from({ length: 201 }, () => tell(secret('2')))),
+    ],
     ['it is gone', (tell, answer) => (answer(secret('2')), tell(undefined))],
     ['to another resource', (tell, answer) => (answer(secret('2')), tell(secret('2'), 'other'))],
     [

@@ -1,45 +1,46 @@
 import type { KubeObject } from '../../kube/object.ts';
 import type { Priority, WorkQueue } from './queue.ts';
 
-/** Why a resource is to be looked at, and how soon. */
-export interface Call {
-  /** What has changed, as it is now; undefined: it is gone. */
-  readonly about: KubeObject | undefined;
+/** How soon a resource is to be looked at. */
+export interface Urgency {
   readonly priority: Priority;
   readonly afterMs: number;
 }
 
+/** Of one key. Who writes more often than that has it looked at again anyway. */
+const mostHeld = 200;
+
 /**
- * Puts calls into the queue, but for echoes. A reconcile looks again after each answer of the server, so that version is no
- * news to it; the watch often tells of it before the answer does. What comes while a key is worked on is held until it is
- * known which versions were answers. One whose answer got lost is news.
+ * Puts calls for a look into the queue, but for echoes: what a reconcile has written is no news to it, and the watch often
+ * tells of it before the answer does. So what comes while a key is worked on is held until it is known which versions that
+ * work has written. One whose answer got lost is news.
  */
 export class Calls {
   readonly #queue: WorkQueue;
-  readonly #held = new Map<string, Call[]>();
+  readonly #held = new Map<string, (Urgency & { readonly version: string })[]>();
 
   constructor(queue: WorkQueue) {
     this.#queue = queue;
   }
 
-  add(key: string, call: Call): void {
+  /** `changed`: the object as it is now; undefined where it is gone. */
+  add(key: string, changed: KubeObject | undefined, { priority, afterMs }: Urgency): void {
     const held = this.#held.get(key);
-    if (held === undefined) this.#queue.addAfter(key, call.afterMs, call.priority);
-    else held.push(call);
+    if (changed === undefined || held === undefined || held.length >= mostHeld)
+      this.#queue.addAfter(key, afterMs, priority);
+    else held.push({ version: versionOf(changed), priority, afterMs });
   }
 
-  /** Holds the calls for `key` while `work` runs, which tells of each answer that it gets. */
-  async during<Result>(
-    key: string,
-    work: (answered: (object: KubeObject) => void) => Promise<Result>,
-  ): Promise<Result> {
-    const [held, answers] = [new Array<Call>(), new Set<string>()];
-    this.#held.set(key, held);
+  /** Holds the calls for `key` while `work` runs, which tells of the answer to each of its writes. */
+  async during<Result>(key: string, work: (wrote: (object: KubeObject) => void) => Promise<Result>): Promise<Result> {
+    const written = new Set<string>();
+    this.#held.set(key, []);
     try {
-      return await work((object) => answers.add(versionOf(object)));
+      return await work((object) => written.add(versionOf(object)));
     } finally {
+      const news = this.#held.get(key)?.filter(({ version }) => !written.has(version)) ?? [];
       this.#held.delete(key);
-      for (const call of held) if (call.about === undefined || !answers.has(versionOf(call.about))) this.add(key, call);
+      for (const { priority, afterMs } of news) this.#queue.addAfter(key, afterMs, priority);
     }
   }
 }
