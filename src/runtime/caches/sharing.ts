@@ -1,3 +1,5 @@
+import { isObject } from '../../kube/difference.ts';
+
 type Fields = Record<string, unknown>;
 
 /** Ours have a dozen levels; how many another has is chosen by who writes it. */
@@ -52,5 +54,5 @@ function itemsOf(value: unknown): unknown[] | undefined {
 }
 
 function fieldsOf(value: unknown): Fields | undefined {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Fields) : undefined;
+  return isObject(value) ? value : undefined;
 }
