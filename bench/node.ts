@@ -2,25 +2,17 @@
  * `node bench/node.ts`: a whole cloud on the real node, from `kubectl apply` until it is Ready. Needs root, and takes the node
  * for itself. `--of` the tree of another version; `--release 2025.1`, which every version runs. Printed, never asserted.
  */
-import { execFileSync } from 'node:child_process';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { condition, installOperator, makeNamespace } from '../test/node/cloud.ts';
 import { kubectl } from '../test/node/kubectl.ts';
+import { startNode } from '../test/node/setup.ts';
 import { cloud, controlPlane, name, timeTable } from '../test/node/whole-cloud.ts';
-import { build } from './place.ts';
 
 const { values } = parseArgs({
   options: { of: { type: 'string', default: '.' }, release: { type: 'string', default: '2025.1' } },
 });
-const run = (...args: string[]): unknown => execFileSync('bash', args, { stdio: ['ignore', 'ignore', 'inherit'] });
 
-process.umask(0o022);
-run('cluster/node-stop.sh');
-run('cluster/stop.sh', '--name', 'node', '--wipe');
-build(values.of);
-run('cluster/images/operator.sh', join(values.of, 'dist'));
-run('cluster/node-start.sh', values.release);
+const stop = startNode(values.of, [values.release]);
 try {
   await installOperator(values.of);
   await makeNamespace(cloud);
@@ -37,5 +29,5 @@ try {
   console.log(`the whole cloud is Ready after ${((Date.now() - begun) / 1000).toFixed(1)} s`);
   console.log(await timeTable(begun));
 } finally {
-  run('cluster/node-stop.sh');
+  stop();
 }
