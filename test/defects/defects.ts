@@ -90,7 +90,7 @@ export const defects: readonly Defect[] = [
     name: 'Ready is said of what was there before the change',
     wrong: 'The counts of a StatefulSet are believed although its controller has not seen the new spec yet.',
     in: `${parts}/pods/rollout.ts`,
-    changes: [['complete: seen && current && replicas', 'complete: current && replicas']],
+    changes: [['complete: seen && updatedReplicas', 'complete: updatedReplicas']],
     seenBy: [`${parts}/pods/stateful-set.test.ts`, 'a StatefulSet', 'is not complete where the change is not seen yet'],
   },
   {

@@ -96,6 +96,12 @@ describe('A cluster', () => {
     expect(membersState(set(1), [pod(0, well)], 1)).toMatchObject({ complete: true, rolling: false });
   });
 
+  it('counts all that answer while one ends, though it was changed long ago', () => {
+    const live = set(3);
+    live['status'] = { ...(live['status'] as object), currentRevision: 'first', readyReplicas: 2, updatedReplicas: 2 };
+    expect(membersState(live, [pod(0, well), pod(1, well), pod(2, lost)], 3).message).toBe('2 of 3 replicas ready');
+  });
+
   it('says that it has no majority', () => {
     const live = set(3);
     live['status'] = { ...(live['status'] as object), readyReplicas: 1 };

@@ -101,15 +101,17 @@ export function isByHand(live: KubeObject): boolean {
 
 /** They are replaced, added and taken away by us, step by step: until it is done, each step may be complete by itself. */
 export function membersState(live: KubeObject, pods: readonly KubeObject[], wanted: number): Rollout {
-  const state = statefulSetState(live);
-  const { updatedReplicas = 0, readyReplicas = 0 } = (live['status'] ?? {}) as Counts;
+  // Of such a set the revisions differ for ever after its first change.
+  const hasOld = outdated(live, pods).length > 0;
+  const state = statefulSetState(live, hasOld);
+  const { replicas = 0, readyReplicas = 0 } = (live['status'] ?? {}) as Counts;
   const isOther = wantedReplicas(live) !== wanted;
   const isMinority = readyReplicas > 0 && !hasMajority(live, pods);
   const message = isMinority ? `${state.message}, which is no majority` : state.message;
   return {
     ...state,
-    complete: state.complete && !isOther && updatedReplicas === wanted,
-    rolling: !isSeen(live) || isOther || outdated(live, pods).length > 0 || pods.some(isComingUp),
+    complete: state.complete && !isOther,
+    rolling: !isSeen(live) || isOther || replicas > wanted || hasOld || pods.some(isComingUp),
     message: isOther ? `${message}; ${wanted} wanted` : message,
   };
 }

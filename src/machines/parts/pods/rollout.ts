@@ -3,8 +3,9 @@ import type { KubeObject } from '../../../kube/object.ts';
 /** How far a rollout is, read from the status. */
 export interface Rollout {
   readonly complete: boolean;
-  /** Pods of another template take the place of those that are there. */
+  /** Pods of another template take the place of those that are there, or fewer are wanted than there are. */
   readonly rolling: boolean;
+  /** Where it is not complete, it says what is missing. */
   readonly message: string;
   readonly failed?:
     | undefined
@@ -56,13 +57,12 @@ export function deploymentState(live: KubeObject): Rollout {
     rolling:
       !seen ||
       updatedReplicas < replicas ||
+      replicas > wanted ||
       // Where no two may be there at once, the old one goes first.
       (updatedReplicas < wanted && bad === undefined) ||
       progress === 'ReplicaSetUpdated' ||
       progress === 'NewReplicaSetCreated',
-    message: seen
-      ? `${ofThem(updatedReplicas, availableReplicas, replicas)} of ${wanted} ${updatedReplicas < replicas ? 'new ' : ''}replicas available`
-      : 'the change is not seen yet',
+    message: seen ? counted(status, wanted, 'available', updatedReplicas < replicas) : unseen,
     ...(bad === undefined ? {} : { failed: failureIn(bad) }),
   };
 }
@@ -75,23 +75,32 @@ function failureIn({ type, reason = type, message = '', lastTransitionTime = '' 
   return { reason, message, ...(Number.isNaN(refusedAt) ? {} : { refusedAt }) };
 }
 
-/** How many of those that are as wanted now answer, at least: the others that do may all be old ones. */
-function ofThem(updated: number, answering: number, all: number): number {
-  return Math.max(0, Math.min(updated, answering - (all - updated)));
+const unseen = 'the change is not seen yet';
+
+/** How many answer; and where those are enough, what else there is to wait for. `hasOld`: of a template before. */
+function counted(status: Counts, wanted: number, word: 'ready' | 'available', hasOld: boolean): string {
+  const { replicas = 0, updatedReplicas = 0, [`${word}Replicas` as const]: answering = 0 } = status;
+  // Those that answer may be the old ones first.
+  const count = hasOld ? Math.max(0, answering - (replicas - updatedReplicas)) : answering;
+  const text = `${Math.min(count, wanted)} of ${wanted} ${hasOld ? 'new ' : ''}replicas ${word}`;
+  if (count < wanted) return text;
+  if (replicas > wanted) return `${text}; ${replicas - wanted} more still to end`;
+  return updatedReplicas < wanted ? `${text}; ${wanted - updatedReplicas} of them still to be replaced` : text;
 }
 
-export function statefulSetState(live: KubeObject): Rollout {
+/** `hasOld`: whether it has Pods of a template before, where that is known better than by its revisions. */
+export function statefulSetState(live: KubeObject, hasOld?: boolean): Rollout {
   const status = (live['status'] ?? {}) as Counts;
   const wanted = wantedReplicas(live);
   const { readyReplicas = 0, updatedReplicas = 0, replicas = 0 } = status;
   const seen = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
-  const current = status.updateRevision === status.currentRevision || updatedReplicas === wanted;
+  const isChanged = status.updateRevision !== status.currentRevision;
+  const mayHaveOld = isChanged && updatedReplicas < Math.min(replicas, wanted);
   return {
-    complete: seen && current && replicas === wanted && readyReplicas === wanted,
-    rolling: !seen || status.updateRevision !== status.currentRevision,
-    message: seen
-      ? `${current ? readyReplicas : ofThem(updatedReplicas, readyReplicas, replicas)} of ${wanted} replicas ready`
-      : 'the change is not seen yet',
+    // The revisions are the same again as soon as a change is taken back, while its Pods still run.
+    complete: seen && updatedReplicas === wanted && replicas === wanted && readyReplicas === wanted,
+    rolling: !seen || isChanged || replicas > wanted,
+    message: seen ? counted(status, wanted, 'ready', hasOld ?? mayHaveOld) : unseen,
   };
 }
 
@@ -110,7 +119,7 @@ export function daemonSetState(live: KubeObject): Rollout {
     complete: seen && updatedNumberScheduled === wanted && numberAvailable === wanted,
     rolling: !seen || updatedNumberScheduled < wanted,
     message: !seen
-      ? 'the change is not seen yet'
+      ? unseen
       : wanted === 0
         ? `no node that it may run on has the label ${labelsOf(live)}`
         : `${Math.min(updatedNumberScheduled, numberAvailable)} of ${wanted} nodes ready`,
