@@ -33,7 +33,7 @@ import { budget } from './parts/pods/budget.ts';
 import { job } from './parts/pods/job.ts';
 import { directPod, siblingImage, type Mount, type Program } from './parts/pods/pod-spec.ts';
 import { podsOf } from './parts/pods/pods.ts';
-import { bin, configMounts, connectedProbes } from './parts/pods/program.ts';
+import { bin, collectingSeldom, configMounts, connectedProbes } from './parts/pods/program.ts';
 import { service } from './parts/pods/service.ts';
 import { has } from './parts/pods/template.ts';
 import { uwsgiProgram } from './parts/pods/uwsgi.ts';
@@ -210,7 +210,7 @@ export const nova = defineKind(
             key: (scope) => dataKey(scope, 'online-migrations', image(scope)),
             program: (scope) => ({
               ...managing(scope, 'online-migrations', 'schema.sh'),
-              command: [bin('nova-manage'), '--config-file', conf, 'db', 'online_data_migrations'],
+              command: collectingSeldom([bin('nova-manage'), '--config-file', conf, 'db', 'online_data_migrations']),
             }),
           }),
           service<Spec>({

@@ -1,5 +1,5 @@
 import type { Program } from '../pods/pod-spec.ts';
-import { venv } from '../pods/program.ts';
+import { bin, collectingSeldom } from '../pods/program.ts';
 import type { Database } from './database.ts';
 
 const password = '/etc/database/password';
@@ -69,7 +69,16 @@ export function fromTheBeginning(
   const { host, user, names } = database;
   return {
     ...rest,
-    command: [`${venv}/bin/python3`, '-c', program, host, user, names.join(','), JSON.stringify(status), ...command],
+    command: [
+      bin('python3'),
+      '-c',
+      program,
+      host,
+      user,
+      names.join(','),
+      JSON.stringify(status),
+      ...collectingSeldom(command),
+    ],
     mounts: [...mounts, { at: password, secret, file: key }],
   };
 }

@@ -1,3 +1,4 @@
+import { bin, collectingSeldom } from '../pods/program.ts';
 import { identityPrelude } from './identity-script.ts';
 
 /**
@@ -13,7 +14,8 @@ url = os.environ["OS_BOOTSTRAP_INTERNAL_URL"]
 region = os.environ["OS_BOOTSTRAP_REGION_ID"]
 
 subprocess.run(
-    ["/var/lib/kolla/venv/bin/keystone-manage", "--config-file", "/etc/keystone/keystone.conf", "bootstrap",
+    [*${JSON.stringify(collectingSeldom([bin('keystone-manage')]))},
+     "--config-file", "/etc/keystone/keystone.conf", "bootstrap",
      "--bootstrap-username", "admin", "--bootstrap-project-name", "admin", "--bootstrap-role-name", "admin",
      "--bootstrap-service-name", "keystone"],
     check=True,

@@ -1,14 +1,18 @@
+import { seldomCollecting } from '../pods/program.ts';
+
 /**
  * Shell around `nova-manage`, for the Jobs of Nova. What differs from cloud to cloud comes by the environment. `manage` takes
  * commands with a + between them: Nova loads for seconds, and does so once for all of them. Each has a process of its own.
  */
 const prelude = `set -eu
 manage() { /var/lib/kolla/venv/bin/python3 -c '
+${seldomCollecting}
 import os
 import sys
 
 from nova.cmd.manage import main
 
+gc.freeze()
 commands = [[]]
 for word in sys.argv[1:]:
     if word == "+":

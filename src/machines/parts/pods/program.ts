@@ -11,6 +11,19 @@ export function bin(program: string): string {
 }
 
 /**
+ * Python, first in a program that runs once. A third of the time in which a service loads and ends is a search for garbage
+ * where there is none. It is still collected, for a migration may go through millions of rows.
+ */
+export const seldomCollecting = 'import atexit, gc; gc.set_threshold(50_000); atexit.register(gc.freeze)';
+
+/** The command of a Job, so: where it is the `…-manage` of a service; any other as it is. */
+export function collectingSeldom(command: readonly string[]): readonly string[] {
+  if (command[0]?.endsWith('-manage') !== true) return command;
+  const run = 'import runpy, sys; del sys.argv[0]; runpy.run_path(sys.argv[0], run_name="__main__")';
+  return [bin('python3'), '-c', `${seldomCollecting}; ${run}`, ...command];
+}
+
+/**
  * Files of the resource's Secret `-config`, each by itself, so that what the image has in the same directory stays to
  * be seen; and a writable /tmp. `files` is path → key of the Secret. With them comes whom the program trusts.
  */
