@@ -2,6 +2,7 @@ import { ApiError } from '../../src/kube/errors.ts';
 import type { Clock } from '../../src/kube/ports.ts';
 import type { Store } from '../../src/sandbox/store/store.ts';
 import { refusalOf, type EventFault, type Request, type RequestFault } from './faults.ts';
+import type { Delayed } from './workload.ts';
 
 /** What happens on the way between operators and their API server. */
 export interface Weather {
@@ -46,6 +47,8 @@ export class Network {
   /** How often the server was put back to a copy: what it remembered before says nothing of what it does now. */
   epoch = 0;
 
+  #delay: { readonly holds: (request: Request) => boolean; readonly held: (() => void)[] } | undefined;
+
   constructor(clock: Clock, store: Store, observer: Observer) {
     this.#clock = clock;
     this.#store = store;
@@ -73,6 +76,19 @@ export class Network {
     return fault;
   }
 
+  /** See `Stage.operator.delay`. */
+  delay(holds: (request: Request) => boolean): Delayed {
+    const held: (() => void)[] = [];
+    this.#delay = { holds, held };
+    return {
+      count: () => held.length,
+      arrive: () => {
+        this.#delay = undefined;
+        for (const arrive of held.splice(0)) arrive();
+      },
+    };
+  }
+
   /** Carries one request out as its fault says. Whoever gives up waiting hears so at once; the request goes its way. */
   async carry<T>(sent: Omit<Request, 'number'>, run: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     const { request, fault } = this.send(sent);
@@ -87,6 +103,11 @@ export class Network {
     const { process } = request;
     const what = describe(request);
     const latency = this.weather?.latencyMs() ?? 1;
+    if (fault === undefined && this.#delay?.holds(request) === true) {
+      this.faults.push({ at: what, fault: 'late' });
+      this.#delay.held.push(() => void this.#at(0, request, run).catch(() => undefined));
+      return process.answer(this.#after(latency, () => Promise.reject(refusalOf('unsent', what))));
+    }
     switch (fault) {
       case 'unsent':
       case 'conflict':

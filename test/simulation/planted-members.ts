@@ -32,7 +32,7 @@ export const plantedInMembers: readonly Bug[] = [
   },
   {
     name: 'a member that answers by now is replaced for not having answered',
-    in: /upgrade$|change$/,
+    in: /deletion is late$/,
     defect: sending((client) => ({
       delete: (type, ref, { preconditions: { uid = '' } = {}, ...options } = {}) =>
         client.delete(type, ref, { ...options, preconditions: { uid } }),

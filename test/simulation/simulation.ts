@@ -126,6 +126,7 @@ export async function simulate(workload: Workload, options: SimulationOptions): 
     operator: {
       halt: () => fleet.stop(),
       resume: () => fleet.start(),
+      delay: (holds) => network.delay(holds),
       rival: () => {
         void byPerson(() => makeNamespace(rivalNamespace));
         rival.start();

@@ -2,6 +2,7 @@ import type { KubeClient } from '../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
 import type { Behaviour } from '../../src/sandbox/nodes/behaviour.ts';
 import type { WorldOptions } from '../../src/sandbox/world.ts';
+import type { Request } from './faults.ts';
 
 /** What people do in a workload, and what they see. */
 export interface Stage {
@@ -35,11 +36,20 @@ export interface Stage {
     halt(): void;
     /** They run again, with the keys and records they find. */
     resume(): void;
+    /** Such requests fail for their sender, and are still on their way: for races that chance seldom brings. */
+    delay(holds: (request: Request) => boolean): Delayed;
     /** Another installation, in a namespace and with a key of its own, begins to work on the same resources. */
     rival(): { readonly end: () => void };
   };
   /** A copy of all that the API server has; what it returns puts it back under whatever runs. */
   copy(): () => void;
+}
+
+/** Requests that are on their way until a story has them arrive. */
+export interface Delayed {
+  count(): number;
+  /** No more are held from then on. */
+  arrive(): void;
 }
 
 export type Propagation = 'Background' | 'Foreground' | 'Orphan';
