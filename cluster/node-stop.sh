@@ -34,7 +34,7 @@ if alive "$dir/run/containerd.pid"; then
 fi
 end 15 containerd
 for proc in /proc/[0-9]*; do   # shims outlive containerd on purpose
-  mapfile -d '' -t words <"$proc/cmdline" 2>/dev/null || continue
+  mapfile -d '' -t words 2>/dev/null <"$proc/cmdline" || continue
   if [[ "${words[0]:-}" == *containerd-shim-runc-v2 && " ${words[*]} " == *" $containerd_sock "* ]]; then kill -9 "${proc#/proc/}" 2>/dev/null || true; fi
 done
 awk -v a="$node_home/" -v b="$containerd_run/" 'index($2, a) == 1 || index($2, b) == 1 {print $2}' /proc/mounts | sort -r | while read -r mount; do

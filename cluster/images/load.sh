@@ -8,6 +8,8 @@ for archive in "$image_home"/{pause,kolla,guest,operator}-*.tar; do
   mark=$node_home/containerd/.loaded-$(basename "$archive" .tar)
   [ ! -f "$mark" ] || continue
   /usr/bin/ctr -a "$containerd_sock" -n k8s.io images import "$archive" >/dev/null || die "could not import $archive"
+  # It has taken the names of those before it: whoever goes back to one of them has to import it again.
+  find "$node_home/containerd" -maxdepth 1 -name "$(basename "${mark%-*}")-*" -delete
   touch "$mark"
   say "imported $(basename "$archive")"
 done
