@@ -1,7 +1,8 @@
 import { Builtin } from '../../src/kube/object.ts';
 import { clusterOf } from '../support/clusters.ts';
 import { everyKind, risen } from './clouds.ts';
-import { hasCondition, knownMs } from './truth.ts';
+import { answers } from './invariants/members.ts';
+import { knownMs } from './truth.ts';
 import type { Meddling, Stage, Workload } from './workload.ts';
 import { common, newer, type Cast } from './workloads.ts';
 
@@ -105,19 +106,17 @@ function storiesOf(one: Cluster): Workload[] {
     }),
     tell('upgrade whose first deletion is late', of(3), async (stage) => {
       const pod = (ordinal: number) => stage.find(Builtin.Pod, `${set}-${ordinal}`);
-      const answers = (ordinal: number): boolean => {
-        const found = pod(ordinal);
-        return found !== undefined && found.metadata.deletionTimestamp === undefined && hasCondition(found, 'Ready');
-      };
       const first = pod(0)?.metadata.uid;
-      const late = stage.operator.delay(({ verb, name: of }) => verb === 'delete' && of === `${set}-0` && !answers(0));
+      const late = stage.operator.delay(
+        ({ verb, name: of }) => verb === 'delete' && of === `${set}-0` && !answers(pod(0)),
+      );
       const end = await lost(stage);
       await write(stage, { image });
       await stage.until('the first is to be replaced', () => late.count() > 0 || pod(0)?.metadata.uid !== first);
       end();
-      await stage.until('it answers', () => answers(0));
+      await stage.until('it answers', () => answers(pod(0)));
       const isOver = (): boolean => late.count() === 0 || pod(0)?.metadata.uid !== first;
-      await stage.until('it is the turn of another', () => !answers(1) || !answers(2) || isOver());
+      await stage.until('it is the turn of another', () => !answers(pod(1)) || !answers(pod(2)) || isOver());
       late.arrive();
     }),
   ];

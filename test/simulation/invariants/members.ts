@@ -107,8 +107,9 @@ export function members(truth: Truth): Check {
   };
 }
 
-function answers(pod: KubeObject): boolean {
-  return hasCondition(pod, 'Ready') && pod.metadata.deletionTimestamp === undefined;
+/** It is there, ready, and not to end. */
+export function answers(pod: KubeObject | undefined): boolean {
+  return pod !== undefined && hasCondition(pod, 'Ready') && pod.metadata.deletionTimestamp === undefined;
 }
 
 function ownerOf({ metadata: { ownerReferences = [] } }: KubeObject): string | undefined {
