@@ -1,21 +1,81 @@
-import { defineConfig } from 'vitest/config';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { atATime } from './test/api-server/setup.ts';
+
+type ProjectOptions = NonNullable<TestProjectInlineConfiguration['test']>;
+
+const minutes = (count: number): number => count * 60_000;
+
+/** Tests wait on conditions. A timeout only stops a test whose condition never becomes true. */
+const timeout = (count: number): ProjectOptions => ({ testTimeout: minutes(count), hookTimeout: minutes(count) });
+
+/** `npm test`: needs only Node. */
+const unit: ProjectOptions[] = [
+  {
+    name: 'unit',
+    include: ['{src,scripts}/**/*.test.ts', 'test/{diagnostics,model,sandbox-conformance,scenarios}/**/*.test.ts'],
+    exclude: ['**/*.sim.test.ts', '**/*.mutation.test.ts', '**/*.integration.test.ts'],
+    ...timeout(15),
+  },
+];
+
+/** `npm run test:sim`: simulations on virtual time. */
+const sim: ProjectOptions[] = [
+  {
+    name: 'sim',
+    include: ['test/**/*.sim.test.ts', 'test/simulation/**/*.test.ts'],
+    exclude: ['**/*.mutation.test.ts'],
+    ...timeout(15),
+  },
+];
+
+/** `npm run test:integration`: a real kube-apiserver, kubectl, Helm, MariaDB and OpenStack's libraries. */
+const integration: ProjectOptions[] = [
+  {
+    name: 'integration:api-server',
+    include: ['test/api-server/**/*.test.ts'],
+    globalSetup: ['test/api-server/setup.ts'],
+    setupFiles: ['test/api-server/cluster.ts'],
+    maxWorkers: atATime,
+    ...timeout(15),
+  },
+  {
+    name: 'integration:config-escaping',
+    include: ['test/config-escaping/**/*.test.ts'],
+    globalSetup: ['test/config-escaping/setup.ts'],
+    fileParallelism: false,
+    ...timeout(15),
+  },
+  {
+    name: 'integration:kubectl',
+    include: ['test/kubectl/**/*.test.ts'],
+    maxConcurrency: 4,
+    fileParallelism: false,
+    ...timeout(15),
+  },
+  { name: 'integration:helm-chart', include: ['test/helm-chart/**/*.test.ts'], ...timeout(15) },
+  { name: 'integration:manifest-scans', include: ['test/manifest-scans/**/*.test.ts'], ...timeout(15) },
+  { name: 'integration:operator-upgrade', include: ['test/operator-upgrade/**/*.test.ts'], ...timeout(15) },
+];
+
+/** `npm run test:ui`: the web UI in Chromium. */
+const ui: ProjectOptions[] = [
+  { name: 'ui', include: ['test/web-ui/**/*.test.ts'], fileParallelism: false, ...timeout(15) },
+];
+
+/** `npm run test:e2e`: real Pods on this host. Needs root. */
+const e2e: ProjectOptions[] = [];
+
+/** `npm run test:mutation`: checks that the other tests detect known bugs. */
+const mutation: ProjectOptions[] = [{ name: 'mutation', include: ['test/**/*.mutation.test.ts'], ...timeout(30) }];
 
 export default defineConfig({
   test: {
-    include: [
-      'src/**/*.test.ts',
-      'test/model/**/*.test.ts',
-      'test/shared/**/*.test.ts',
-      'test/told/**/*.test.ts',
-      'test/contract/**/*.test.ts',
-      'scripts/**/*.test.ts',
-      'test/simulation/**/*.test.ts',
-    ],
-    environment: 'node',
-    // One for each core; left to itself it would keep one free, which on two is half the machine.
+    // Vitest leaves one core unused by default, which is half of a two-core CI runner.
     maxWorkers: '100%',
-    // What is waited for is a condition; these end only what never comes about, on a busy machine, too.
-    testTimeout: 900_000,
-    hookTimeout: 900_000,
+    // Projects run one after the other, because each of them can use every core.
+    projects: [...unit, ...sim, ...integration, ...ui, ...e2e, ...mutation].map((test, index) => ({
+      extends: true,
+      test: { ...test, sequence: { ...test.sequence, groupOrder: index } },
+    })),
   },
 });

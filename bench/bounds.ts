@@ -9,7 +9,7 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { systemClock as clock } from '../src/runtime/system.ts';
-import { versionOf } from '../test/versions/version.ts';
+import { versionOf } from '../test/operator-upgrade/version.ts';
 import { inputs } from './inputs.ts';
 import { makeNamespace, onCluster, readyIn, wait, Watched, write } from './place.ts';
 

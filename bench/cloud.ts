@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { openStackControlPlane } from '../src/machines/openstackcontrolplane.ts';
 import { systemClock as clock } from '../src/runtime/system.ts';
-import { isWrite, OperatorProcess, requests } from '../test/api/operator.ts';
+import { isWrite, OperatorProcess, requests } from '../test/api-server/operator.ts';
 import { cpuSeconds } from '../test/support/cpu.ts';
 import { shareOf, tellShare } from '../test/support/share.ts';
 import { asInstalled, bringUp, build, idle, makeNamespace, onCluster, synced, wait, type Place } from './place.ts';

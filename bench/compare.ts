@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { versionOf } from '../test/versions/version.ts';
+import { versionOf } from '../test/operator-upgrade/version.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

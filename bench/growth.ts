@@ -8,9 +8,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { memcached } from '../src/machines/memcached.ts';
-import { OperatorProcess } from '../test/api/operator.ts';
+import { OperatorProcess } from '../test/api-server/operator.ts';
 import { cpuSeconds } from '../test/support/cpu.ts';
-import { versionOf } from '../test/versions/version.ts';
+import { versionOf } from '../test/operator-upgrade/version.ts';
 import { asInstalled, bringUp, build, idle, makeNamespace, onCluster, synced, wait, type Place } from './place.ts';
 
 const { values, positionals } = parseArgs({

@@ -3,10 +3,10 @@
  * for itself. `--of` the tree of another version; `--release 2025.1`, which every version runs. Printed, never asserted.
  */
 import { parseArgs } from 'node:util';
-import { condition, installOperator, makeNamespace } from '../test/node/cloud.ts';
-import { kubectl } from '../test/node/kubectl.ts';
-import { startNode } from '../test/node/setup.ts';
-import { cloud, controlPlane, name, timeTable } from '../test/node/whole-cloud.ts';
+import { condition, installOperator, makeNamespace } from '../test/e2e/support/cloud.ts';
+import { kubectl } from '../test/e2e/support/kubectl.ts';
+import { startNode } from '../test/e2e/support/setup.ts';
+import { cloud, controlPlane, name, timeTable } from '../test/e2e/support/whole-cloud.ts';
 
 const { values } = parseArgs({
   options: { of: { type: 'string', default: '.' }, release: { type: 'string', default: '2025.1' } },

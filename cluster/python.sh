@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # python.sh [REQUIREMENTS]  - makes the Python environment with these packages, by default what OpenStack reads its settings with, and prints where its python is.
 . "$(dirname "$0")/env.sh"
-wanted=${1:-$here/../test/values/requirements.txt}
+wanted=${1:-$here/../test/config-escaping/requirements.txt}
 home=$oso_home/python/$(sha256sum "$wanted" | cut -c 1-16)
 uv=$("$here/uv.sh")
 

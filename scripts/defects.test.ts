@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { defects } from '../test/defects/defects.ts';
+import { defects } from '../test/mutation/defects.ts';
 
 const root = join(import.meta.dirname, '..');
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { at } from '../../test/shared/bench.ts';
+import { at } from '../../test/scenarios/bench.ts';
 import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../test/support/cloud.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';

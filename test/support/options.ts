@@ -2,8 +2,8 @@ import { ApiError } from '../../src/kube/errors.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { refusedOptions } from '../../src/machines/parts/openstack/refused-options.ts';
 import { admitCustom } from '../../src/sandbox/schema/custom.ts';
-import { definitionOf, kindOf, resourceOf } from '../api/refusals.ts';
-import { schemaOf } from '../api/refusals/places.ts';
+import { definitionOf, kindOf, resourceOf } from '../api-server/refusals.ts';
+import { schemaOf } from '../api-server/refusals/places.ts';
 
 /** An option of a service: the file of ours that it stands in, its section, its name. */
 export type Option = readonly [file: string, section: string, key: string];

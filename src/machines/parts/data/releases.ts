@@ -2,7 +2,7 @@ import type { KubeObject } from '../../../kube/object.ts';
 import type { Ledger } from '../../engine/ledger.ts';
 import type { Scope } from '../../engine/scope.ts';
 
-/** What the operator has to know of a release of OpenStack. `test/values/releases.test.ts` holds it against the packages. */
+/** What the operator has to know of a release of OpenStack. `test/config-escaping/releases.test.ts` holds it against the packages. */
 export interface Release {
   /** Whether clouds may go from one such to the next and leave out what is between ("skip level upgrade release process"). */
   readonly slurp: boolean;

@@ -9,7 +9,7 @@ interface Refused {
 /**
  * By meaning, not by the sound of a name: `password_regex` is harmless, `connection_parameters` may lead the password to
  * another host, and `pybasedir` stands in the default of an option that names a template. What is in no list is admitted.
- * test/values/options.txt has every option of every service, and in which list it is.
+ * test/config-escaping/options.txt has every option of every service, and in which list it is.
  *
  * After `nova:` or `neutron,nova:` come options that these services alone read; those before are refused to all, also
  * where a service lists none of the name: libraries read some that are listed nowhere.

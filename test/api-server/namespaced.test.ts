@@ -1,0 +1,90 @@
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, relative, resolve } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
+import { Scene } from '../scenarios/bench.ts';
+import { accountKubeconfig } from '../support/real-cluster.ts';
+import { apiBench } from './api-bench.ts';
+import { applyAll, kubectl } from './kubectl.ts';
+import { OperatorProcess, place, requests } from './operator.ts';
+
+const namespace = `alone-${process.pid}`;
+const account = `system:serviceaccount:${namespace}:openstack-operator`;
+let bench: Awaited<ReturnType<typeof apiBench>>;
+
+/** As docs/namespaces.md says it: a kustomization with the name of the namespace, and nothing else. */
+function install(): void {
+  const folder = mkdtempSync(join(tmpdir(), 'namespaced-'));
+  const resources = [relative(folder, resolve('config/namespaced'))];
+  writeFileSync(join(folder, 'kustomization.yaml'), JSON.stringify({ namespace, resources }));
+  kubectl('apply', '-k', folder);
+  // It runs beside the cluster here.
+  kubectl('-n', namespace, 'delete', 'deployment', 'openstack-operator', '--wait=true');
+}
+
+beforeAll(async () => {
+  const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
+  applyAll({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace, labels } });
+  install();
+  const kubeconfig = accountKubeconfig(place('CLUSTER'), namespace);
+  bench = await apiBench(new OperatorProcess(undefined, { namespace, kubeconfig, only: namespace }));
+});
+afterAll(() => bench?.end());
+
+describe('an operator with the Role of one namespace and no other right', () => {
+  it('may read and change nothing elsewhere', () => {
+    const may = (...asked: string[]): string => {
+      try {
+        return kubectl('auth', 'can-i', ...asked, '--as', account).trim();
+      } catch (error) {
+        return String((error as { stdout?: unknown }).stdout).trim();
+      }
+    };
+    expect(may('get', 'secrets', '-n', namespace)).toBe('yes');
+    expect(may('get', 'secrets', '-n', 'default')).toBe('no');
+    expect(may('list', 'secrets', '-A')).toBe('no');
+    expect(may('create', 'deployments.apps', '-n', 'kube-system')).toBe('no');
+    expect(may('get', 'namespaces')).toBe('no');
+  });
+
+  it.each(['Delete', 'Retain'])('brings a cloud up, mends it, and with %s lets it go to the last', async (policy) => {
+    const scene = new Scene(bench, namespace);
+    const [storageClass] = (await scene.list('StorageClass')).map(({ metadata }) => metadata.name);
+    const spec = { deletionPolicy: policy };
+    const storage = { size: '1Gi', storageClassName: storageClass };
+    await scene.cloud({ mariadb: { ...spec, storage }, memcached: spec, keystone: spec });
+    await scene.delete('Deployment', 'keystone-api');
+    await scene.until('it is there again', async () => (await scene.get('Deployment', 'keystone-api')) !== undefined);
+    await scene.ready('Keystone', 'keystone');
+    for (const kind of ['Keystone', 'Memcached', 'MariaDB']) await scene.delete(kind, kind.toLowerCase());
+    for (const kind of ['Keystone', 'Memcached', 'MariaDB']) await scene.gone(kind, kind.toLowerCase());
+    const ours = `${Label.managedBy}=${MANAGED_BY}`;
+    const left = async (): Promise<string[]> => {
+      const kinds = ['Service', 'Deployment', 'StatefulSet', 'Job', 'Secret', 'PersistentVolumeClaim'];
+      const lists = await Promise.all(kinds.map((kind) => scene.list(kind, ours)));
+      return lists.flat().map(({ kind }) => kind);
+    };
+    const data = policy === 'Delete' ? [] : ['Secret', 'PersistentVolumeClaim'];
+    await scene.until('what is left is data', async () => (await left()).every((kind) => data.includes(kind)));
+    expect(new Set(await left())).toEqual(new Set(data));
+    const denied = requests(namespace).filter(({ code }) => code === 403);
+    // Whether these are being deleted: it asks, and goes on without an answer.
+    expect(new Set(denied.map(({ verb, resource }) => `${verb} ${resource}`))).toEqual(
+      new Set(['get namespaces', 'get customresourcedefinitions']),
+    );
+  });
+
+  it('goes with its namespace once the finalizers are taken off by hand', async () => {
+    const scene = new Scene(bench, namespace);
+    await scene.create('Memcached', 'memcached');
+    await scene.ready('Memcached', 'memcached');
+    await bench.operator.stop();
+    kubectl('delete', 'namespace', namespace, '--wait=false');
+    await scene.until('all of the operator is gone', async () => (await scene.list('Deployment')).length === 0);
+    expect(await scene.get('Memcached', 'memcached')).toBeDefined();
+    for (const name of kubectl('get', 'openstack', '-n', namespace, '-o', 'name').trim().split('\n'))
+      kubectl('patch', '-n', namespace, name, '--type=merge', '-p', '{"metadata":{"finalizers":null}}');
+    await scene.gone('Namespace', namespace);
+  });
+});

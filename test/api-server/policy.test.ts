@@ -1,0 +1,224 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { parseAllDocuments } from 'yaml';
+import { apiVersionOf, type KubeObject } from '../../src/kube/object.ts';
+import { typeOf } from '../scenarios/bench.ts';
+import { applyAll, kubectl } from './kubectl.ts';
+import { place } from './operator.ts';
+
+const [plain, privileged] = [`plain-${process.pid}`, `privileged-${process.pid}`] as const;
+const ours = { 'app.kubernetes.io/managed-by': 'openstack-operator' };
+
+beforeAll(() => {
+  const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
+  applyAll(
+    { apiVersion: 'v1', kind: 'Namespace', metadata: { name: plain } },
+    { apiVersion: 'v1', kind: 'Namespace', metadata: { name: privileged, labels } },
+    object('Secret', { data: { key: 'eA==' } }, { name: 'of-another', labels: {} }),
+    object('Memcached', { spec: {} }, { name: 'of-a-person', labels: {} }),
+  );
+});
+afterAll(() => void kubectl('delete', 'namespace', plain, privileged, '--wait=false'));
+
+function object(kind: string, rest: object = {}, metadata: object = {}): KubeObject {
+  const common = { name: 'a', namespace: plain, labels: ours };
+  return { apiVersion: apiVersionOf(typeOf(kind)), kind, metadata: { ...common, ...metadata }, ...rest };
+}
+
+/** As the operator makes them: all that is refused is this with one thing changed. */
+function workload(kind: string, pod: object = {}, container: object = {}, namespace: string = plain): KubeObject {
+  const labels = { app: 'a' };
+  const securityContext = { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } };
+  const containers = [{ name: 'a', image: 'a', securityContext, ...container }];
+  const template = { metadata: { labels }, spec: { automountServiceAccountToken: false, containers, ...pod } };
+  return object(kind, { spec: { selector: { matchLabels: labels }, template } }, { namespace });
+}
+
+const root = { securityContext: { privileged: true } };
+const onNodes = (of: string) => ({ hostNetwork: true, nodeSelector: { 'openstack.k8s.io/network': `${of}.ovn` } });
+
+/** What the API server answers to a dry run with the operator's account, whose rights would allow it. */
+function asked(as: 'OPERATOR_KUBECONFIG' | 'KUBECONFIG', args: readonly string[], input = ''): string {
+  try {
+    const all = ['--kubeconfig', place(as), ...args, '--dry-run=server'];
+    return execFileSync(place('KUBECTL'), all, { encoding: 'utf8', input, stdio: ['pipe', 'pipe', 'pipe'] });
+  } catch (error) {
+    return String((error as { stderr?: unknown }).stderr);
+  }
+}
+const created = (made: KubeObject, as: Parameters<typeof asked>[0] = 'OPERATOR_KUBECONFIG'): string =>
+  asked(as, ['create', '-f', '-'], JSON.stringify(made));
+
+describe("the admission policy of the operator's account", () => {
+  it.each([
+    ['a Deployment', workload('Deployment')],
+    ['a Secret', object('Secret', { type: 'Opaque' })],
+    ['a Service', object('Service', { spec: { ports: [{ port: 80 }] } })],
+    ['a part on nodes that are labelled for it', workload('DaemonSet', onNodes(privileged), root, privileged)],
+  ])('lets it make %s', (_, made) => {
+    expect(created(made)).toContain('created');
+  });
+
+  const onlyNodeParts = 'only a DaemonSet has a part in its nodes';
+  const noAccount = 'have no account in the API';
+  const kubernetes = 'nothing in the namespaces of Kubernetes';
+  const token = { type: 'kubernetes.io/service-account-token' };
+  const ofDefault = { annotations: { 'kubernetes.io/service-account.name': 'default' } };
+  const folder = { volumes: [{ name: 'a', hostPath: { path: '/a' } }] };
+  it.each([
+    ['a privileged container', workload('DaemonSet', {}, root), onlyNodeParts],
+    ['the network of a node', workload('DaemonSet', onNodes(plain)), onlyNodeParts],
+    ['a folder of a node', workload('Deployment', folder), onlyNodeParts],
+    ['a part on nodes of another cloud', workload('DaemonSet', onNodes('another'), {}, privileged), onlyNodeParts],
+    [
+      'a part on nodes that is no DaemonSet',
+      workload('Deployment', onNodes(privileged), {}, privileged),
+      onlyNodeParts,
+    ],
+    ['an account for its Pods', workload('Deployment', { serviceAccountName: 'another' }), noAccount],
+    ['a token in its Pods', workload('Deployment', { automountServiceAccountToken: true }), noAccount],
+    ['a Secret with the token of an account', object('Secret', token, ofDefault), 'of the type Opaque alone'],
+    ['a workload in kube-system', workload('Deployment', {}, {}, 'kube-system'), kubernetes],
+    ['a Secret in kube-system', object('Secret', {}, { namespace: 'kube-system' }), kubernetes],
+    ['a workload in its own namespace', workload('Deployment', {}, {}, 'openstack-operator'), 'a namespace of its own'],
+    ['what has not its label', object('Secret', {}, { labels: {} }), 'has the label'],
+    [
+      'a Service that leads outside',
+      object('Service', { spec: { type: 'ExternalName', externalName: 'a.b' } }),
+      'leads to',
+    ],
+    ['a resource that is of no control plane', object('Memcached', { spec: {} }), "is a person's"],
+  ])('refuses %s', (_, made, why) => {
+    expect(created(made)).toContain(why);
+    expect(created(made, 'KUBECONFIG')).toContain('created');
+  });
+
+  /** What the API server answers to a dry run of a change by the operator. */
+  const by = (verb: string, what: readonly string[], patch?: object): string =>
+    asked('OPERATOR_KUBECONFIG', [
+      verb,
+      ...what,
+      ...(patch === undefined ? [] : ['--type=merge', '-p', JSON.stringify(patch)]),
+    ]);
+  const resource = ['memcached', 'of-a-person', '-n', plain];
+  const owner = { apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OpenStackControlPlane', name: 'none', uid: 'none' };
+
+  it('refuses to change or delete what the operator has not made, until a person has marked it', () => {
+    const secret = ['secret', 'of-another', '-n', plain];
+    const content = { data: { key: 'eQ==' } };
+    expect(by('patch', secret, content)).toContain('did not make it');
+    expect(by('delete', secret)).toContain('did not make it');
+    kubectl('annotate', ...secret, 'openstack.k8s.io/hand-over-to=Keystone/keystone');
+    expect(by('patch', secret, content)).toContain('patched');
+    kubectl('annotate', ...secret, 'openstack.k8s.io/hand-over-to-');
+  });
+
+  it.each([
+    ['its label', { labels: ours }],
+    ['a word that hands it over', { annotations: { 'openstack.k8s.io/hand-over-to': 'Keystone/keystone' } }],
+    ['a proof', { annotations: { 'openstack.k8s.io/proof': 'x' } }],
+    ['an owner', { ownerReferences: [{ ...owner, controller: true }] }],
+    ['an owner that is not there, so that it is deleted', { ownerReferences: [owner] }],
+  ])('lets it make nothing its own by a first write, to do as it likes by a second: %s', (_, metadata) => {
+    expect(by('patch', ['secret', 'of-another', '-n', plain], { metadata })).toContain('did not make it');
+    expect(by('patch', resource, { metadata })).toContain("is a person's");
+    expect(by('patch', resource, { metadata, spec: { replicas: 0 } })).toContain("is a person's");
+  });
+
+  it('lets it hold and mark a resource of a person, whose spec it leaves alone', () => {
+    const metadata = { annotations: { a: 'b' }, finalizers: ['openstack.k8s.io/operator'] };
+    expect(by('patch', resource, { metadata })).toContain('patched');
+    expect(by('patch', resource, { spec: { replicas: 0 } })).toContain("is a person's");
+    expect(by('delete', resource)).toContain("is a person's");
+  });
+});
+
+it('nobody makes a namespace that is sent what is meant for others', () => {
+  const called = (name: string) => created({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } }, 'KUBECONFIG');
+  expect(called('svc')).toContain('a namespace called svc is sent what Pods of all others send');
+  expect(called(`svc-${process.pid}`)).toContain('created');
+});
+
+describe('the status of a resource', () => {
+  const may = 'writes-all-of-ours';
+  beforeAll(() => {
+    const rbac = { apiVersion: 'rbac.authorization.k8s.io/v1', metadata: { name: may, namespace: plain } };
+    const account = (name: string) => ({ kind: 'ServiceAccount', name, namespace: plain });
+    applyAll(
+      { ...rbac, kind: 'Role', rules: [{ apiGroups: ['openstack.k8s.io'], resources: ['*'], verbs: ['*'] }] },
+      {
+        ...rbac,
+        kind: 'RoleBinding',
+        subjects: [account('person'), account('openstack-operator')],
+        roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name: may },
+      },
+    );
+  });
+  const written = (status: object | null, ...more: readonly string[]): string => {
+    const patch = JSON.stringify({ status });
+    const at = ['memcached', 'of-a-person', '-n', plain, '--subresource=status', '--type=merge', '-p', patch];
+    return asked('KUBECONFIG', ['patch', ...at, ...more]);
+  };
+  const as = (name: string): string => `--as=system:serviceaccount:${plain}:${name}`;
+
+  it('is written by an operator, and by nobody who merely has all rights on resources of a namespace', () => {
+    expect(written({ state: 'Ready' }, as('person'))).toContain('its status is written by the operator alone');
+    expect(written(null, as('person'))).toContain('patched');
+    expect(written({ state: 'Ready' }, as('openstack-operator'))).toContain('patched');
+    expect(written({ state: 'Ready' })).toContain('patched');
+  });
+
+  it('is never longer than an operator would write it', () => {
+    expect(written({ waitingFor: 'x'.repeat(100_000) })).toContain('status.waitingFor: Too long');
+  });
+});
+
+describe('the admission policy of an operator that kustomize gave another name', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'overlay-'));
+  afterAll(() => rmSync(folder, { recursive: true }));
+  const bound = (account: string, role: string): KubeObject => {
+    const metadata = { name: `${account}-${process.pid}` };
+    const subjects = [{ kind: 'ServiceAccount', name: account, namespace: privileged }];
+    const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: role };
+    return { apiVersion: 'rbac.authorization.k8s.io/v1', kind: 'ClusterRoleBinding', metadata, subjects, roleRef };
+  };
+  const as = (account: string, made: KubeObject): string =>
+    asked(
+      'KUBECONFIG',
+      ['create', '-f', '-', `--as=system:serviceaccount:${privileged}:${account}`],
+      JSON.stringify(made),
+    );
+
+  it('binds its account, and no other that is called so and makes no clouds', () => {
+    const [renamed, other] = ['site-openstack-operator-two', 'openstack-operator-controller-manager'];
+    const bindings = [bound(renamed, 'openstack-operator'), bound(other, 'edit')];
+    applyAll(...bindings);
+    try {
+      expect(as(renamed, object('Secret', {}, { labels: {} }))).toContain('has the label');
+      expect(as(renamed, object('Secret'))).toContain('created');
+      expect(as(renamed, workload('Deployment', { serviceAccountName: 'another' }))).toContain('no account in the API');
+      expect(as(renamed, workload('Deployment', {}, {}, privileged))).toContain('a namespace of its own');
+      expect(as(other, object('Secret', {}, { labels: {} }))).toContain('created');
+    } finally {
+      kubectl('delete', 'clusterrolebinding', ...bindings.map(({ metadata }) => metadata.name));
+    }
+  });
+
+  it('is in force: what binds it has the new name, too', () => {
+    const resources = [relative(realpathSync(folder), join(import.meta.dirname, '..', '..', 'config'))];
+    writeFileSync(
+      join(folder, 'kustomization.yaml'),
+      JSON.stringify({ namePrefix: 'site-', nameSuffix: '-two', namespace: 'elsewhere', resources }),
+    );
+    const objects = parseAllDocuments(kubectl('kustomize', folder)).map((each) => each.toJS() as KubeObject);
+    const policies = objects.filter(({ kind }) => kind === 'ValidatingAdmissionPolicy');
+    const bindings = objects.filter(({ kind }) => kind === 'ValidatingAdmissionPolicyBinding');
+    expect(policies).toHaveLength(5);
+    expect(bindings.map(({ spec }) => (spec as { policyName: string }).policyName).toSorted()).toEqual(
+      policies.map(({ metadata }) => metadata.name).toSorted(),
+    );
+  });
+});

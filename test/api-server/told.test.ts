@@ -1,0 +1,93 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Builtin } from '../../src/kube/object.ts';
+import { Label } from '../../src/machines/engine/annotations.ts';
+import type { Status } from '../../src/machines/engine/status/stored.ts';
+import { conditionOf, Scene } from '../scenarios/bench.ts';
+import { plugin } from '../support/plugin.ts';
+import { apiBench } from './api-bench.ts';
+import { kubectl } from './kubectl.ts';
+import { place } from './operator.ts';
+
+interface Trouble {
+  readonly kind: string;
+  readonly reason: string;
+  readonly says: string;
+  /** What is written on its Pod. */
+  readonly annotations: Readonly<Record<string, string>>;
+  /** And then it is deleted. */
+  readonly isDeleted?: boolean;
+}
+
+const troubles: Readonly<Record<string, Trouble>> = {
+  'does not answer': {
+    kind: 'MariaDB',
+    reason: 'Degraded',
+    says: 'is not ready',
+    annotations: { 'sim/never-ready': 'true' },
+  },
+  'ends again and again': {
+    kind: 'Memcached',
+    reason: 'CrashLoopBackOff',
+    says: 'exit code 3: no room',
+    annotations: { 'sim/crash': 'true', 'sim/exit-code': '3', 'sim/log': 'no room' },
+  },
+  'was to go and does not': {
+    kind: 'RabbitMQ',
+    reason: 'PodLingers',
+    says: 'node',
+    annotations: { 'sim/never-ready': 'true', 'sim/stop-delay': '10m' },
+    isDeleted: true,
+  },
+};
+
+let bench: Awaited<ReturnType<typeof apiBench>>;
+beforeAll(async () => void (bench = await apiBench()), 120_000);
+afterAll(() => bench.end());
+
+describe('of a resource that was Ready, a Pod that', () => {
+  it.concurrent.each(Object.entries(troubles))(
+    '%s is told everywhere, and afterwards from when to when',
+    async (_, { kind, reason, says, annotations, isDeleted = false }) => {
+      const { namespace } = new Scene(bench, await bench.namespace());
+      const scene = new Scene(bench, namespace);
+      await scene.create(kind, 'one', { spec: {} });
+      await scene.ready(kind, 'one');
+      const [pod] = await scene.list('Pod', `${Label.instance}=one`);
+      const ref = { namespace, name: pod?.metadata.name ?? '' };
+      const status = async () => (await scene.need(kind, 'one'))['status'] as Status;
+      const openstack = (...args: string[]) => plugin(place('KUBECONFIG'), ...args, '-n', namespace);
+
+      const begun = Date.now();
+      await bench.client.mergePatch(Builtin.Pod, ref, { metadata: { annotations } });
+      const isReady = async () => conditionOf(await scene.need('Pod', ref.name), 'Ready')?.status === 'True';
+      await scene.until('it is not ready', async () => !(await isReady()));
+      if (isDeleted) kubectl('-n', namespace, 'delete', 'pod', ref.name, '--grace-period=1', '--wait=false');
+      await scene.until('an outage for this reason', async () => (await status()).outages?.at(-1)?.reason === reason);
+      expect(await status()).toMatchObject({ state: 'Degraded', cause: { kind: 'Pod', name: ref.name, reason } });
+      const events = (): string =>
+        kubectl('-n', namespace, 'get', 'events', '-o', 'custom-columns=:type,:note,:message');
+      const channels = {
+        get: kubectl('-n', namespace, 'get', kind, 'one'),
+        status: await openstack('status'),
+        why: await openstack('why'),
+        Event: events(),
+      };
+      for (const [channel, text] of Object.entries(channels)) {
+        expect(text, channel).toContain(`Pod/${ref.name}`);
+        expect(text, channel).toContain(says);
+      }
+
+      const ended = Date.now();
+      const healed = Object.fromEntries(Object.keys(annotations).map((name) => [name, null]));
+      await bench.client.mergePatch(Builtin.Pod, ref, { metadata: { annotations: healed } });
+      await scene.ready(kind, 'one');
+      const outage = (await status()).outages?.at(-1);
+      const near = (time: string | undefined, wanted: number): boolean =>
+        Math.abs(Date.parse(time ?? '') - wanted) < 20_000;
+      expect(outage).toMatchObject({ kind: 'Pod', name: ref.name, reason });
+      expect([near(outage?.from, begun), near(outage?.until, ended)]).toEqual([true, true]);
+      expect(await openstack('history')).toMatch(new RegExp(`${outage?.from} +${outage?.until} .*Pod/${ref.name}`));
+      await scene.until('its end is an Event', async () => events().includes(`Degraded → Ready`));
+    },
+  );
+});

@@ -1,4 +1,0 @@
-import { additionScenarios } from '../shared/addition-scenarios.ts';
-import { apiBench } from './api-bench.ts';
-
-additionScenarios('what others add on a real kube-apiserver', apiBench, { isReal: true });

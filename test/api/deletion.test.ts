@@ -1,4 +1,0 @@
-import { deletionScenarios } from '../shared/deletion-scenarios.ts';
-import { apiBench } from './api-bench.ts';
-
-deletionScenarios('deletion on a real kube-apiserver', apiBench, { isConcurrent: true });

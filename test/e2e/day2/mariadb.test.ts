@@ -1,0 +1,62 @@
+import { execFileSync } from 'node:child_process';
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { ctr, rootSql } from '../support/cloud.ts';
+import { dump } from '../support/dump.ts';
+import { kubectl, until, within } from '../support/kubectl.ts';
+import { areEqual, begin, during, grow, members, namespace, write, writing } from '../support/galera.ts';
+import { settled } from '../support/members.ts';
+
+/** MariaDB 10.11, as Kolla publishes it, becomes 11.8, while rows are written: alone, and as a cluster. */
+
+const image = (version: string): { readonly image: string } => ({
+  image: `quay.io/openstack.kolla/mariadb-server:${version}`,
+});
+const [before, after] = ['10.11', '11.8'];
+
+beforeAll(async () => {
+  execFileSync('bash', ['cluster/images/mariadb.sh'], { stdio: 'inherit' });
+  ctr('images', 'tag', '--force', image('2026.1-ubuntu-noble').image, image(after).image);
+  await begin(image(before));
+});
+beforeEach(({ onTestFailed }) => {
+  onTestFailed(async () => console.log(await dump([namespace])), 120_000);
+});
+afterAll(() => kubectl(['delete', 'namespace', namespace, within(120)]));
+
+/** The server is of this version, and so are its own tables. */
+async function isOf(version: string, pod: string): Promise<void> {
+  expect(await rootSql(namespace, pod, 'SELECT VERSION()')).toMatch(new RegExp(`^${version.replace('.', '\\.')}\\.`));
+  await until(`${pod} to need no upgrade`, 120, async () => {
+    const asks = 'mariadb-upgrade --defaults-file=/etc/mariadb/local.cnf --check-if-upgrade-is-needed || echo none';
+    return (await kubectl(['exec', '-n', namespace, pod, '-c', 'mariadb', '--', 'sh', '-c', asks])).includes('none');
+  });
+  // Nothing that has ended stays.
+  const processes = await kubectl(['exec', '-n', namespace, pod, '-c', 'mariadb', '--', 'ps', '-eo', 'stat,args']);
+  expect(processes).not.toMatch(/^Z/m);
+}
+
+it('goes from one version to the other by itself', async () => {
+  expect(await writing(3)).toMatchObject({ lost: 0, failed: 0 });
+  await isOf(before, 'm-0');
+  const [written] = await Promise.all([
+    writing(40),
+    write(image(after)).then(() => settled(namespace, 'mariadb/m', 1)),
+  ]);
+  console.log(`  alone: ${JSON.stringify(written)}`);
+  expect(written.lost).toBe(0);
+  await until('the new version', 60, async () =>
+    (await rootSql(namespace, 'm-0', 'SELECT VERSION()').catch(() => '')).startsWith(after),
+  );
+  await isOf(after, 'm-0');
+});
+
+it('does so member by member where it is a cluster, and nobody notices', async () => {
+  await kubectl(['delete', 'namespace', namespace, within(120)]);
+  await begin(image(before));
+  await grow(image(before));
+  for (const pod of members) await isOf(before, pod);
+  const { failed } = await during(() => grow(image(after)));
+  console.log(`  of a cluster: ${failed} failed`);
+  for (const pod of members) await isOf(after, pod);
+  await areEqual();
+});

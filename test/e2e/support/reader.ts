@@ -1,0 +1,99 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { toolPath } from '../../support/tools.ts';
+import { cluster, until } from './kubectl.ts';
+
+const registry = '127.0.0.1:5005';
+
+/** What is otherwise here than the pages say: the registry, which asks nobody who he is; where programs go; who says yes. */
+const otherwise = (bin: string): readonly (readonly [string, string])[] => [
+  ['sudo skopeo login registry.site && sudo helm registry login registry.site', 'true'],
+  ['registry.site', registry],
+  ['/usr/local/bin/', bin],
+  ['uninstall -A', 'uninstall -A --yes'],
+];
+
+/** Programs that this machine has elsewhere or not at all; its registry speaks plain HTTP. */
+const programs = (): Readonly<Record<string, string>> => ({
+  kubectl: `exec ${join(cluster().bin, 'kubectl')} "$@"`,
+  helm: `case $1 in install | upgrade) set -- "$@" --plain-http;; esac; exec ${toolPath('helm')} "$@"`,
+  sudo: 'exec "$@"',
+});
+
+export interface Line {
+  /** The heading that it stands under. */
+  readonly under: string;
+  readonly text: string;
+}
+
+/** The lines that a page of the documents tells its reader to type, as they stand. */
+export function linesOf(page: string): Line[] {
+  let under = '';
+  return readFileSync(page, 'utf8')
+    .split('\n')
+    .flatMap((line) => {
+      under = /^#+ (.*)/.exec(line)?.[1] ?? under;
+      return /^ {4}\S/.test(line) ? [{ under, text: line.trim() }] : [];
+    });
+}
+
+/** Somebody new, with a copy of the repository, who types what the pages say. */
+export interface Reader {
+  /** Types it into bash; resolves to what it said, and throws where it ends with another code than 0 or these. */
+  readonly type: (line: string, ...codes: readonly number[]) => Promise<string>;
+  readonly leave: () => void;
+}
+
+export async function newReader(): Promise<Reader> {
+  const home = mkdtempSync(join(tmpdir(), 'reader-'));
+  const bin = join(home, 'bin');
+  const checkout = join(home, 'openstack-operator');
+  for (const folder of [bin, checkout]) mkdirSync(folder);
+  for (const [name, does] of Object.entries(programs())) {
+    writeFileSync(join(bin, name), `#!/bin/sh\n${does}\n`);
+    chmodSync(join(bin, name), 0o755);
+  }
+  const copy = `git ls-files -z --cached --others --exclude-standard | xargs -0 cp --parents -Pt "${checkout}"`;
+  execFileSync('bash', ['-c', copy]);
+  const serving = spawn(toolPath('registry'), ['serve', 'test/e2e/support/registry.yml'], {
+    env: {
+      ...process.env,
+      REGISTRY_STORAGE_FILESYSTEM_ROOTDIRECTORY: join(home, 'registry'),
+      REGISTRY_HTTP_ADDR: registry,
+    },
+    stdio: 'ignore',
+  });
+  await until('the registry to answer', 20, () =>
+    fetch(`http://${registry}/v2/`).then(
+      ({ ok }) => ok,
+      () => false,
+    ),
+  );
+  const env = {
+    ...process.env,
+    PATH: [bin, process.env['PATH']].join(delimiter),
+    KUBECONFIG: cluster().kubeconfig,
+  };
+  return {
+    type: async (line, ...codes) => {
+      const typed = otherwise(bin).reduce((text, [from, to]) => text.replaceAll(from, to), line);
+      console.log(`$ ${typed}`);
+      const child = spawn('bash', ['-c', `exec 2>&1; ${typed}`], {
+        cwd: checkout,
+        env,
+        stdio: ['ignore', 'pipe', 'inherit'],
+      });
+      let said = '';
+      for await (const chunk of child.stdout) said += String(chunk);
+      const code = child.exitCode ?? (await new Promise<number>((resolve) => child.once('exit', resolve)));
+      if (code !== 0 && !codes.includes(code)) throw new Error(`${typed}\nended with ${code}: ${said}`);
+      return said;
+    },
+    leave: () => {
+      serving.kill();
+      rmSync(home, { recursive: true, force: true });
+    },
+  };
+}

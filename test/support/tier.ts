@@ -1,0 +1,21 @@
+/**
+ * Selects the size of the suites that have a gate sample and a full nightly run.
+ *
+ * - `TEST_TIER`: `gate` (default) or `nightly`.
+ * - `TEST_SEED`: first seed of the random campaigns, a positive integer. Defaults to 1.
+ *
+ * `npm run test:nightly` sets both variables. Importing this module throws if either value is invalid.
+ */
+const { TEST_TIER: tier = 'gate', TEST_SEED: seed = '1' } = process.env;
+if (tier !== 'gate' && tier !== 'nightly') throw new Error(`TEST_TIER must be gate or nightly, but it is "${tier}"`);
+if (!/^[1-9]\d{0,8}$/.test(seed))
+  throw new Error(`TEST_SEED must be an integer from 1 to 999999999, but it is "${seed}"`);
+
+export const isNightly = tier === 'nightly';
+
+export const firstSeed = Number(seed);
+
+/** Returns the value for the current tier. */
+export function byTier<T>(values: { readonly gate: T; readonly nightly: T }): T {
+  return isNightly ? values.nightly : values.gate;
+}
