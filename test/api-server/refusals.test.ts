@@ -15,6 +15,7 @@ import {
   admissions,
   admittedChanges,
   definitionOf,
+  expectedCause,
   kindOf,
   refusals,
   refusedChanges,
@@ -40,22 +41,19 @@ afterAll(async () => {
   await client.close();
 });
 
-it.each(refusals)('$kind › refuses $what, in the words of the sandbox', async ({ field, says, ...row }) => {
+it.each(refusals)('$kind › refuses $what, in the words of the sandbox', async (row) => {
   const object = resourceOf(row, { namespace });
   const said = await outcomeOf(() => client.create(kindOf(row).type, object, { dryRun: true }));
-  expect(said.faults).toContainEqual({ field, message: expect.stringContaining(says) });
+  expect(said.faults).toContainEqual(expectedCause(row));
   expect(said).toEqual(await outcomeOf(() => ofSandbox(object)));
 });
 
-it.each(refusedChanges)(
-  '$kind › refuses $what, in the words of the sandbox',
-  async ({ field, says, patch, ...row }) => {
-    const { old, change } = await changed(row, patch);
-    const said = await outcomeOf(change);
-    expect(said.faults).toContainEqual({ field, message: expect.stringContaining(says) });
-    expect(said).toEqual(await outcomeOf(() => ofSandbox(mergePatch(old, { spec: patch }) as KubeObject, old)));
-  },
-);
+it.each(refusedChanges)('$kind › refuses $what, in the words of the sandbox', async ({ patch, ...row }) => {
+  const { old, change } = await changed(row, patch);
+  const said = await outcomeOf(change);
+  expect(said.faults).toContainEqual(expectedCause(row));
+  expect(said).toEqual(await outcomeOf(() => ofSandbox(mergePatch(old, { spec: patch }) as KubeObject, old)));
+});
 
 it.each(admissions)('$kind › admits $what, stores what the sandbox does, and the operator reads it', async (row) => {
   const object = resourceOf(row, { namespace });

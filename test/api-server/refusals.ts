@@ -1,10 +1,12 @@
+import { expect } from 'vitest';
 import type { KubeObject } from '../../src/kube/object.ts';
 import { crdFor } from '../../src/machines/engine/documents/crd.ts';
 import type { Kind } from '../../src/machines/engine/kind.ts';
 import { kinds } from '../../src/machines/index.ts';
+import { type CelRule, findRule, messagePattern } from '../support/cel-rules.ts';
 import { type Field, merged, type Mistake, type WrongChange } from './refusals/field.ts';
 import { ownOf } from './refusals/kinds.ts';
-import { schemaOf } from './refusals/places.ts';
+import { isAt, placesOf, schemaOf } from './refusals/places.ts';
 import { extraConfig } from './refusals/extra-config.ts';
 import { inEvery, inNames, shared } from './refusals/shared.ts';
 
@@ -58,6 +60,21 @@ export function kindOf({ kind }: { readonly kind: string }): Kind {
   return found;
 }
 
+const placesWithRules = new Map(
+  [...definitions].map(([kind, definition]) => [kind, placesOf(definition).filter(({ rules }) => rules.length > 0)]),
+);
+
+/** Returns the CEL rules of a field, given as the API server reports it, such as `spec.tolerations[0]`. */
+export function rulesAt(kind: string, field: string): readonly CelRule[] {
+  return placesWithRules.get(kind)?.find(({ path }) => isAt(field, path))?.rules ?? [];
+}
+
+/** Returns a matcher for the cause that the API server must report for a row. */
+export function expectedCause({ kind, field, says }: Pick<Refusal, 'kind' | 'field' | 'says'>): object {
+  if (typeof says === 'string') return { field, message: expect.stringContaining(says) };
+  return { field, message: expect.stringMatching(messagePattern(findRule(rulesAt(kind, field), says.rule))) };
+}
+
 /** The resource of a row, as it is sent. */
 export function resourceOf(
   { kind, metadata, spec }: Omit<Admission, 'what'>,
@@ -106,7 +123,8 @@ function blockOf(name: string, kind: string): Field {
   // Whether there are clusters is judged by rules of the control plane.
   const ofClusters = ['galeraEnabled', 'clusterEnabled', 'enableRaftClustering'];
   const isOfBlock = ({ field, spec, says }: Mistake): boolean =>
-    field !== 'spec' || !ofClusters.some((one) => one in (spec ?? {}) || says.includes(`${one}: `));
+    field !== 'spec' ||
+    !ofClusters.some((one) => one in (spec ?? {}) || (typeof says === 'object' && String(says.rule).includes(one)));
   const deeper = <T extends { readonly what: string; readonly spec?: object | null }>(row: T) => ({
     ...row,
     what: `${name}: ${row.what}`,

@@ -10,22 +10,25 @@ import {
   admittedChanges,
   blocks,
   definitionOf,
+  expectedCause,
   kindOf,
   neverGiven,
   refusals,
   refusedChanges,
   resourceOf,
+  rulesAt,
 } from '../api-server/refusals.ts';
 import { isAt, pathsIn, placesOf, schemaOf } from '../api-server/refusals/places.ts';
+import { findRule } from '../support/cel-rules.ts';
 
 /** The rows that a real API server is asked in test/api-server, asked of the sandbox. */
-it.each(refusals)('$kind › refuses $what', ({ field, says, ...row }) => {
-  expect(told(() => admit(row))).toContainEqual({ field, message: expect.stringContaining(says) });
+it.each(refusals)('$kind › refuses $what', (row) => {
+  expect(told(() => admit(row))).toContainEqual(expectedCause(row));
 });
 
-it.each(refusedChanges)('$kind › refuses $what', ({ field, says, patch, ...row }) => {
+it.each(refusedChanges)('$kind › refuses $what', ({ patch, ...row }) => {
   const old = admit(row);
-  expect(told(() => change(old, patch))).toContainEqual({ field, message: expect.stringContaining(says) });
+  expect(told(() => change(old, patch))).toContainEqual(expectedCause(row));
 });
 
 it.each(admissions)('$kind › admits $what, and the operator reads it', (row) => {
@@ -52,7 +55,7 @@ describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind }) => {
 
   it('has a refused resource for every bound of every field', () => {
     const isShown = (path: string, complaint: string): boolean =>
-      rows.some((row) => isAt(row.field, path) && row.says.includes(complaint));
+      rows.some((row) => typeof row.says === 'string' && row.says.includes(complaint) && isAt(row.field, path));
     const missing = places.flatMap(({ path, complaints }) =>
       complaints.filter((complaint) => !isShown(path, complaint)).map((complaint) => `${path}: ${complaint}`),
     );
@@ -60,10 +63,13 @@ describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind }) => {
   });
 
   it('has a refused resource for every rule', () => {
-    const isShown = (path: string, message: string): boolean =>
-      rows.some((row) => isAt(row.field, path) && message.includes(row.says));
-    const missing = places.flatMap(({ path, messages }) =>
-      messages.filter((message) => !isShown(path, message)).map((message) => `${path}: ${message}`),
+    const tested = rows.flatMap(({ field, says }) =>
+      typeof says === 'string' ? [] : [{ field, rule: findRule(rulesAt(kind, field), says.rule) }],
+    );
+    const isTested = (path: string, expression: string): boolean =>
+      tested.some(({ field, rule }) => rule.expression === expression && isAt(field, path));
+    const missing = places.flatMap(({ path, rules }) =>
+      rules.filter(({ expression }) => !isTested(path, expression)).map(({ expression }) => `${path}: ${expression}`),
     );
     expect(missing).toEqual([]);
   });

@@ -2,8 +2,9 @@ import { ApiError } from '../../src/kube/errors.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { refusedOptions } from '../../src/machines/parts/openstack/refused-options.ts';
 import { admitCustom } from '../../src/sandbox/schema/custom.ts';
-import { definitionOf, kindOf, resourceOf } from '../api-server/refusals.ts';
+import { definitionOf, kindOf, resourceOf, rulesAt } from '../api-server/refusals.ts';
 import { schemaOf } from '../api-server/refusals/places.ts';
+import { messagePattern } from './cel-rules.ts';
 
 /** An option of a service: the file of ours that it stands in, its section, its name. */
 export type Option = readonly [file: string, section: string, key: string];
@@ -20,11 +21,19 @@ export const configFiles: Readonly<Record<string, string>> = Object.fromEntries(
 /** Where options may stand that all services read, by libraries that they share. */
 export const shared = 'every file';
 
-const words: Readonly<Record<string, string>> = {
-  ...Object.fromEntries(Object.entries(refusedOptions).map(([meaning, { says }]) => [says, meaning])),
-  'write the short names that the service has for its own': 'short names only',
-  'write whole seconds': 'seconds only',
+/** The rules that restrict the value of an option, by part of their CEL expression. */
+const valueRules = {
+  'short names only': "self.value.matches('^[^.]*$')",
+  'seconds only': "self.value.matches('^[0-9]{1,7}$')",
 };
+
+/** Returns the verdict for the rule that reported `message`, or undefined if the rule is not about a specific option. */
+function verdictFor(kind: string, message: string): string | undefined {
+  const category = Object.entries(refusedOptions).find(([, { says }]) => message.includes(says));
+  if (category !== undefined) return category[0];
+  const failed = rulesAt(kind, 'spec.extraConfig[0]').find((rule) => messagePattern(rule).test(message));
+  return Object.entries(valueRules).find(([, part]) => failed?.expression.includes(part))?.[0];
+}
 
 /** A line for each file, section and verdict: what the API server says of the options when they are set by `extraConfig`. */
 export function listOf(options: readonly Option[]): string {
@@ -71,7 +80,7 @@ function verdictsOn(file: string, options: readonly Option[]): string[] {
     if (!(error instanceof ApiError)) throw error;
     for (const { field, message } of error.causes) {
       const index = Number(/^spec\.extraConfig\[(\d+)\]$/.exec(field)?.[1]);
-      const [, verdict] = Object.entries(words).find(([said]) => message.includes(said)) ?? [];
+      const verdict = verdictFor(kind, message);
       if (verdict === undefined || verdicts[index] !== 'admitted') throw error;
       verdicts[index] = verdict;
     }

@@ -1,5 +1,18 @@
 import { mergePatch } from '../../../src/sandbox/json.ts';
-import { at, choice, count, type Field, type Mistake, text, unknownIn, wrong, type WrongChange } from './field.ts';
+import {
+  at,
+  choice,
+  count,
+  type Expected,
+  type Field,
+  formatRule,
+  type Mistake,
+  rule,
+  text,
+  unknownIn,
+  wrong,
+  type WrongChange,
+} from './field.ts';
 
 /** `endpoints.public` of a cloud. */
 
@@ -23,18 +36,17 @@ const inList = (path: string, list = path.replace('[0]', '')) => ({
   give: (value: unknown) => given(mergePatch(byGateway, at(list, [value]))),
 });
 
-const host = 'write a name of the DNS: a-z, 0-9, - and ., such as cloud.example.org';
 const notHosts = ['', 'Cloud.example.org', 'https://cloud.example.org', '*.example.org', 'cloud.example.org.'];
 const hosts = (of: number): readonly string[] => Array.from({ length: of }, (_, i) => `${i}.example.org`);
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 
 /** The name of an object. */
-const named = (path: string, what: string, most: number, base?: object): readonly Mistake[] =>
-  text(within(path, base), most, `write the name of ${what}: a-z, 0-9, - and .`, ['', 'Mine', 'a/b'], {}).mistakes;
+const named = (path: string, most: number, base?: object): readonly Mistake[] =>
+  text(within(path, base), most, ['', 'Mine', 'a/b'], {}).mistakes;
 
 const annotations = (path: string, base: object): readonly Mistake[] => [
-  wrong(within(path, base), { 'a b': 'x' }, 'write the key of a label, such as disk or example.com/disk'),
-  wrong(within(path, base), { ['a'.repeat(64)]: 'x' }, 'write the key of a label'),
+  wrong(within(path, base), { 'a b': 'x' }, rule('self.all(key,')),
+  wrong(within(path, base), { ['a'.repeat(64)]: 'x' }, rule('self.all(key,')),
   wrong(
     within(path, base),
     Object.fromEntries(Array.from({ length: 33 }, (_, i) => [`a${i}`, 'x'])),
@@ -45,11 +57,10 @@ const annotations = (path: string, base: object): readonly Mistake[] => [
   wrong(within(`${path}.size`, base), 0, 'must be of type string: "integer"'),
 ];
 
-const oneWay = 'one way leads in: write one of gateway, ingress and service';
-const names = 'the APIs need names: write domains, or hosts for each of them';
-const known = 'write the new one before it, and take the old one out when they have moved';
+const oneWay = rule('!(has(self.gateway) && has(self.ingress))');
+const names = rule('name in self.hosts) &&');
 
-const change = (what: string, was: object, is: object, says: string): WrongChange => ({
+const change = (what: string, was: object, is: object, says: Expected): WrongChange => ({
   what,
   spec: given({ ...byGateway, ...was }),
   patch: given(is),
@@ -69,13 +80,15 @@ export const endpoints: Field = {
     ...[{ gateway }, { service: { type: 'NodePort' } }, { gateway, hosts: { keystone: [domain] } }].map((wanted) =>
       wrong('endpoints.public', wanted, names),
     ),
-    wrong('endpoints.public', { ...byGateway, hosts: { horizon: [domain] } }, 'hosts are those of keystone, glance'),
-    ...text(inList('domains[0]'), 190, host, notHosts, {}).mistakes,
+    wrong('endpoints.public', { ...byGateway, hosts: { horizon: [domain] } }, rule('self.hosts.all(name, name in [')),
+    ...text(inList('domains[0]'), 190, notHosts, {}).mistakes,
     wrong(within('domains'), hosts(5), 'at most 4 items'),
     wrong(within('domains'), [], 'should have at least 1 items'),
     wrong(within('domains'), domain, 'must be of type array: "string"'),
-    ...text(inList('hosts.nova[0]'), 190, host, [], {}).mistakes,
-    ...notHosts.map((name) => wrong(inList('hosts.nova[0]'), name, host, { field: `spec.${place('hosts[nova][0]')}` })),
+    ...text(inList('hosts.nova[0]'), 190, [], {}).mistakes,
+    ...notHosts.map((name) =>
+      wrong(inList('hosts.nova[0]'), name, formatRule, { field: `spec.${place('hosts[nova][0]')}` }),
+    ),
     wrong(within('hosts.nova'), hosts(5), 'at most 4 items'),
     wrong(within('hosts.nova'), domain, 'must be of type array: "string"'),
     wrong(within('hosts'), [], 'must be of type object: "array"'),
@@ -96,31 +109,31 @@ export const endpoints: Field = {
     unknownIn({ path: place('gateway'), give: (value) => given(mergePatch(byGateway, { gateway: value })) }),
     wrong(within('gateway'), [], 'must be of type object: "array"'),
     wrong(within('gateway.name'), null, 'Required value'),
-    ...named('gateway.name', 'a Gateway', 63),
-    ...named('gateway.namespace', 'a namespace', 63),
-    ...named('gateway.sectionName', 'a listener', 253),
+    ...named('gateway.name', 63),
+    ...named('gateway.namespace', 63),
+    ...named('gateway.sectionName', 253),
     wrong(within('gateway.backendTLS'), 'no', 'must be of type boolean: "string"'),
 
     unknownIn({ path: place('ingress'), give: (value) => given(mergePatch(byIngress, { ingress: value })) }),
     wrong(within('ingress', byIngress), [], 'must be of type object: "array"'),
-    ...named('ingress.className', 'an IngressClass', 253, byIngress),
-    ...named('ingress.secretName', 'a Secret', 253, byIngress),
+    ...named('ingress.className', 253, byIngress),
+    ...named('ingress.secretName', 253, byIngress),
     ...annotations('ingress.annotations', byIngress),
 
     unknownIn({ path: place('service'), give: (value) => given(mergePatch(byService, { service: value })) }),
     wrong(within('service', byService), [], 'must be of type object: "array"'),
     wrong(within('service.type', byService), null, 'Required value'),
     ...choice(within('service.type', byService), ['LoadBalancer', 'NodePort']).mistakes,
-    ...named('service.loadBalancerClass', 'a class', 253, byService),
+    ...named('service.loadBalancerClass', 253, byService),
     ...annotations('service.annotations', byService),
   ],
   changes: [
-    change('another domain', {}, { domains: ['other.example.org'] }, `clients know the present domain: ${known}`),
+    change('another domain', {}, { domains: ['other.example.org'] }, rule('oldSelf.domains[0]')),
     change(
       'another host of an API',
       { hosts: { nova: ['nova.example.org'] } },
       { hosts: { nova: ['compute.example.org'] } },
-      `clients know the present host: ${known}`,
+      rule('oldSelf.hosts[name][0]'),
     ),
   ],
   full: {

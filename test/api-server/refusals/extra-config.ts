@@ -1,4 +1,4 @@
-import { choice, type Field, long, text, wrong } from './field.ts';
+import { choice, type Expected, type Field, formatRule, long, rule, text, wrong } from './field.ts';
 
 const setting = { file: '', section: 'DEFAULT', key: 'debug', value: 'true' };
 /** One that takes several values. */
@@ -17,8 +17,6 @@ export function extraConfig(file: string, ...others: readonly string[]): Field {
       key: `o${String(i).padStart(63, '_')}`,
       value: `größe ${'漢'.repeat(1018)}`,
     }));
-  const section = 'write a section without brackets: a letter, then letters, digits';
-  const key = 'write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file';
   const inValues = {
     path: 'extraConfig[0].values[0]',
     give: (value: unknown) => given({ ...drivers, value: null, values: [value] }),
@@ -42,11 +40,11 @@ export function extraConfig(file: string, ...others: readonly string[]): Field {
       },
       ...choice(inSetting('file'), [file, ...others]).mistakes,
       ...required,
-      ...text(inSetting('section'), 64, section, ['', '[DEFAULT]', '__proto__'], {}).mistakes,
-      ...text(inSetting('key'), 64, key, ['', 'debug=true', 'log-file'], {}).mistakes,
+      ...text(inSetting('section'), 64, ['', '[DEFAULT]', '__proto__'], {}).mistakes,
+      ...text(inSetting('key'), 64, ['', 'debug=true', 'log-file'], {}).mistakes,
       wrong(inSetting('value'), long, 'may not be more than 1024'),
-      ...text(inSetting('value'), 1024, 'write the value on one line', ['true\n[token]\nprovider = uuid'], {}).mistakes,
-      wrong(inValues, 'a\nb', 'write the value on one line'),
+      ...text(inSetting('value'), 1024, ['true\n[token]\nprovider = uuid'], {}).mistakes,
+      wrong(inValues, 'a\nb', formatRule),
       wrong(inValues, 'a'.repeat(1025), 'may not be more than 1024'),
       wrong(inValues, 1, 'must be of type string: "integer"'),
       wrong(inSetting('values'), 'a', 'must be of type array: "string"'),
@@ -59,19 +57,19 @@ export function extraConfig(file: string, ...others: readonly string[]): Field {
         what: `an option with ${JSON.stringify(over)}`,
         spec: given(over),
         field: 'spec.extraConfig[0]',
-        says: 'needs either value or values: write one of them',
+        says: rule('has(self.value) != has(self.values)'),
       })),
       {
         what: 'several values of an option that takes one',
         spec: given({ value: null, values: ['true', 'false'] }),
         field: 'spec.extraConfig[0]',
-        says: 'stands in a file once: write value instead of values',
+        says: rule('!has(self.values) ||'),
       },
       {
         what: 'several values of an option that is refused',
         spec: given({ section: 'cache', key: 'backend_argument', value: null, values: ['a', 'b'] }),
         field: 'spec.extraConfig[0]',
-        says: 'is a credential, which everybody who may read this resource would read',
+        says: ruleAgainst('backend_argument'),
       },
       {
         what: 'the same option twice',
@@ -81,7 +79,7 @@ export function extraConfig(file: string, ...others: readonly string[]): Field {
       },
       ...refusedSettings
         .filter(({ only = file }) => only === file)
-        .map(({ section: of, key: name, value: to = 'x', says }) => ({
+        .map(({ section: of, key: name, value: to = 'x', says = ruleAgainst(name) }) => ({
           what: `the option ${name} of [${of}] with ${to}`,
           spec: {
             extraConfig: [
@@ -103,34 +101,40 @@ export function extraConfig(file: string, ...others: readonly string[]): Field {
   };
 }
 
+/** The rule that forbids an option, by name or as `section/name`. */
+function ruleAgainst(key: string): Expected {
+  return rule(new RegExp(`^!\\(.*[ /]${key}[ |)]`));
+}
+
 interface RefusedSetting {
   /** The file of the one service that has it. */
   readonly only?: string;
   readonly section: string;
   readonly key: string;
   readonly value?: string;
-  readonly says: string;
+  /** Defaults to the rule that lists the option. */
+  readonly says?: Expected;
 }
 
 /** One or two of a sort; what becomes of every option there is lies in test/config-escaping/options.txt. */
 const refusedSettings: readonly RefusedSetting[] = [
-  { section: 'database', key: 'connection', says: 'is a credential, which everybody who may read this resource would' },
-  { section: 'nova', key: 'password', says: 'is a credential, which everybody who may read this resource would read' },
-  { section: 'keystone_authtoken', key: 'auth_url', says: 'decides who is given passwords, tokens or files' },
-  { only: 'nova.conf', section: 'default', key: 'web', says: 'decides who is given passwords, tokens or files' },
-  { section: 'oslo_policy', key: 'enforce_scope', says: 'decides who is let in, and to what: leave it out' },
-  { section: 'Keystone_AuthToken', key: 'service_type', says: 'decides who is let in, and to what: leave it out' },
-  { section: 'DEFAULT', key: 'log_config_append', says: 'decides what code or command is run, or with whose rights' },
-  { section: 'DEFAULT', key: 'logging_default_format_string', says: 'decides how the lines of the log are written' },
-  { only: 'nova.conf', section: 'libvirt', key: 'rng_dev_path', says: 'takes for servers what is the node’s own' },
-  { section: 'keystone_authtoken', key: 'auth_type', says: 'is set by the operator, whose other parts rely on it' },
-  { only: 'keystone.conf', section: 'TOKEN', key: 'provider', says: 'is set by the operator, whose other parts' },
+  { section: 'database', key: 'connection' },
+  { section: 'nova', key: 'password' },
+  { section: 'keystone_authtoken', key: 'auth_url' },
+  { only: 'nova.conf', section: 'default', key: 'web' },
+  { section: 'oslo_policy', key: 'enforce_scope' },
+  { section: 'Keystone_AuthToken', key: 'service_type' },
+  { section: 'DEFAULT', key: 'log_config_append' },
+  { section: 'DEFAULT', key: 'logging_default_format_string' },
+  { only: 'nova.conf', section: 'libvirt', key: 'rng_dev_path' },
+  { section: 'keystone_authtoken', key: 'auth_type' },
+  { only: 'keystone.conf', section: 'TOKEN', key: 'provider' },
   {
     only: 'neutron.conf',
     section: 'DEFAULT',
     key: 'service_plugins',
     value: 'a.b',
-    says: 'decides what code is run: write the short names',
+    says: rule("self.value.matches('^[^.]*$')"),
   },
-  { section: 'DEFAULT', key: 'Password', says: 'is read by no service, whose options have small letters only' },
+  { section: 'DEFAULT', key: 'Password', says: rule("self.key.matches('[A-Z]')") },
 ];

@@ -1,4 +1,12 @@
-/** A spec that must be refused: where it says the mistake is, and part of what it says about it. */
+/** Part of a message of Kubernetes, or one of the field's CEL rules, identified by part of its expression. */
+export type Expected = string | { readonly rule: string | RegExp };
+
+export const rule = (part: string | RegExp): Expected => ({ rule: part });
+
+/** The rule that checks the format of a string. */
+export const formatRule = rule(/^self\.matches\(/);
+
+/** A spec that must be rejected, with the field path and the check that must reject it. */
 export interface Mistake {
   /** Ends the sentence "<kind> refuses …". */
   readonly what: string;
@@ -6,7 +14,7 @@ export interface Mistake {
   /** Left out: so is the spec. */
   readonly spec?: object | null;
   readonly field: string;
-  readonly says: string;
+  readonly says: Expected;
 }
 
 /** A change that must be refused: `spec` is created, `patch` merged into it. */
@@ -49,13 +57,13 @@ type Where = string | Spot;
 export const long = 'a'.repeat(65_536);
 
 /** One mistake: a value at a place. */
-export function wrong(where: Where, value: unknown, says: string, more: Partial<Mistake> = {}): Mistake {
+export function wrong(where: Where, value: unknown, says: Expected, more: Partial<Mistake> = {}): Mistake {
   const { path, give } = spot(where);
   return { what: `${path}: ${shown(value)}`, spec: give(value), field: `spec.${path}`, says, ...more };
 }
 
 /** A value that this version does not take, whatever the form: the spec as a whole is refused. */
-export function notDone(where: Where, value: unknown, says: string): Mistake {
+export function notDone(where: Where, value: unknown, says: Expected): Mistake {
   return wrong(where, value, says, { field: 'spec' });
 }
 
@@ -72,17 +80,16 @@ export function count(where: Where, most: number, least = 0): Field {
   };
 }
 
-/** A text of at most `most` characters; each of `bad` is told `instead`. */
+/** A string of at most `most` characters. The values in `bad` have the wrong format. */
 export function text(
   where: Where,
   most: number,
-  instead: string,
   bad: readonly string[],
   { full, edge }: Pick<Field, 'full' | 'edge'>,
 ): Field {
   return {
     mistakes: [
-      ...bad.map((value) => wrong(where, value, instead)),
+      ...bad.map((value) => wrong(where, value, formatRule)),
       wrong(where, 'a'.repeat(most + 1), `may not be more than ${most}`),
       wrong(where, 2025.1, 'must be of type string: "number"'),
       wrong(where, ['a'], 'must be of type string: "array"'),
@@ -92,16 +99,15 @@ export function text(
   };
 }
 
-/** A quantity, as a text or a whole number; each of `bad` is told `instead`. */
+/** A quantity, as a text or a whole number. A CEL rule rejects the values in `bad`. */
 export function quantity(
   path: string,
-  instead: string,
   bad: readonly (string | number)[],
   { full, edge, takes }: Pick<Field, 'full' | 'edge'> & { readonly takes: readonly (string | number)[] },
 ): Field {
   const field: Field = {
     mistakes: [
-      ...bad.map((value) => wrong(path, value, instead)),
+      ...bad.map((value) => wrong(path, value, rule('isQuantity('))),
       wrong(path, '1'.repeat(33), 'may not be more than 32'),
       wrong(path, 0.5, 'must be of type integer,string: "number"'),
       wrong(path, ['1'], 'must be of type integer,string: "array"'),
@@ -126,17 +132,17 @@ export function choice(where: Where, values: readonly string[], full = values[0]
 }
 
 /** What this version does not do when it is asked for. */
-export function flag(where: Where, says: string): Field {
+export function flag(path: string): Field {
   return {
-    mistakes: [notDone(where, true, says), wrong(where, 'yes', 'must be of type boolean: "string"')],
+    mistakes: [notDone(path, true, rule(`!self.${path}`)), wrong(path, 'yes', 'must be of type boolean: "string"')],
     full: false,
     edge: false,
   };
 }
 
 /** A field of this version's that takes no value, whatever its form. */
-export function never(field: Field, path: string, good: string, says: string): Field {
-  return { mistakes: [...field.mistakes, notDone(path, good, says)], never: [path] };
+export function never(field: Field, path: string, good: string): Field {
+  return { mistakes: [...field.mistakes, notDone(path, good, rule(`!has(self.${path})`))], never: [path] };
 }
 
 /** An object of fields, made with their whole paths. */

@@ -1,31 +1,31 @@
-import { choice, count, type Field, group, long, taking, quantity, text, unknownIn, wrong } from './field.ts';
-
-const core = 'write cores, such as 2, "0.5" or "500m"';
-const memory = 'write bytes with a unit, such as 512Mi or 2Gi';
-export const labelKey = 'write the key of a label, such as disk or example.com/disk';
-const labelValue = 'write the value of a label: letters, digits, -, _ and .';
+import {
+  choice,
+  count,
+  type Field,
+  formatRule,
+  group,
+  long,
+  taking,
+  quantity,
+  rule,
+  text,
+  unknownIn,
+  wrong,
+} from './field.ts';
 
 function amounts(path: string): Field {
   const cpu = ['', 'two', '1Gi', '-1', -1, 10_001];
   const bytes = ['512m', '2GB', '-1Gi', 2];
   return group(path, {
-    cpu: quantity(`${path}.cpu`, core, cpu, { full: '500m', edge: '9999.999', takes: [2, '.5', '0.0005', 0] }),
-    memory: quantity(`${path}.memory`, memory, bytes, { full: '512Mi', edge: '1Mi', takes: [1_073_741_824, 0] }),
+    cpu: quantity(`${path}.cpu`, cpu, { full: '500m', edge: '9999.999', takes: [2, '.5', '0.0005', 0] }),
+    memory: quantity(`${path}.memory`, bytes, { full: '512Mi', edge: '1Mi', takes: [1_073_741_824, 0] }),
   });
 }
 
 export const resources: Field = taking(
   group('resources', { requests: amounts('resources.requests'), limits: amounts('resources.limits') }, [
-    wrong(
-      'resources',
-      { requests: { cpu: '2' }, limits: { cpu: '1500m' } },
-      'requests.cpu must be at most limits.cpu: lower the request or raise the limit',
-    ),
-    wrong(
-      'resources',
-      { requests: { memory: '1Gi' }, limits: { memory: '1000Mi' } },
-      'requests.memory must be at most limits.memory: lower the request or raise the limit',
-    ),
+    wrong('resources', { requests: { cpu: '2' }, limits: { cpu: '1500m' } }, rule('self.limits.cpu')),
+    wrong('resources', { requests: { memory: '1Gi' }, limits: { memory: '1000Mi' } }, rule('self.limits.memory')),
   ]),
   'resources',
   null,
@@ -41,10 +41,10 @@ export const nodeSelector: Field = taking(
   {
     mistakes: [
       ...['', 'a b', '__proto__', 'a'.repeat(64), `${'a'.repeat(190)}/${'b'.repeat(63)}`, long].map((key) =>
-        wrong('nodeSelector', { [key]: 'x' }, labelKey),
+        wrong('nodeSelector', { [key]: 'x' }, rule('self.all(key,')),
       ),
       ...['-ssd', 'größe'].map((disk) =>
-        wrong('nodeSelector', { disk }, labelValue, { field: 'spec.nodeSelector[disk]' }),
+        wrong('nodeSelector', { disk }, formatRule, { field: 'spec.nodeSelector[disk]' }),
       ),
       wrong('nodeSelector.disk', true, 'must be of type string: "boolean"'),
       wrong('nodeSelector.disk', 'x'.repeat(64), 'may not be more than 63'),
@@ -85,19 +85,15 @@ export const tolerations: Field = {
     wrong('tolerations', {}, 'must be of type array: "object"'),
     wrong(someToleration, null, 'must be of type object: "null"'),
     unknownIn(someToleration),
-    ...text(inToleration('key'), 253, labelKey, ['a/b/c', 'a b'], {}).mistakes,
+    ...text(inToleration('key'), 253, ['a/b/c', 'a b'], {}).mistakes,
     ...choice(inToleration('operator'), ['Exists', 'Equal']).mistakes,
-    ...text(inToleration('value', equal), 63, labelValue, ['x y', '-'], {}).mistakes,
+    ...text(inToleration('value', equal), 63, ['x y', '-'], {}).mistakes,
     ...choice(inToleration('effect'), ['NoSchedule', 'PreferNoSchedule', 'NoExecute']).mistakes,
     ...count(inToleration('tolerationSeconds', evicting), 86_400).mistakes,
-    wrong(someToleration, { key: 'a', operator: 'Exists', value: 'x' }, 'leave value out, or write operator Equal'),
-    wrong(someToleration, {}, 'write operator Exists with it, or a key'),
+    wrong(someToleration, { key: 'a', operator: 'Exists', value: 'x' }, rule("self.operator != 'Exists'")),
+    wrong(someToleration, {}, rule('has(self.key) ||')),
     ...['NoSchedule', 'PreferNoSchedule'].map((effect) =>
-      wrong(
-        someToleration,
-        { operator: 'Exists', effect, tolerationSeconds: 60 },
-        'tolerationSeconds is for effect NoExecute only: write that effect or leave the seconds out',
-      ),
+      wrong(someToleration, { operator: 'Exists', effect, tolerationSeconds: 60 }, rule('self.tolerationSeconds')),
     ),
   ],
   full: [toleration],

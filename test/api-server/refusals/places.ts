@@ -1,4 +1,5 @@
 import type { KubeObject } from '../../../src/kube/object.ts';
+import type { CelRule } from '../../support/cel-rules.ts';
 
 export interface Schema {
   readonly type?: string;
@@ -28,18 +29,17 @@ export interface Place {
   readonly isGiven: boolean;
   /** How the complaints read. */
   readonly complaints: readonly string[];
-  /** The messages of its rules. */
-  readonly messages: readonly string[];
+  readonly rules: readonly CelRule[];
 }
 
 /** Everything of a definition's schema at which a resource can be refused. */
 export function placesOf(definition: KubeObject): Place[] {
   const root = schemaOf(definition);
-  const onRoot = (root['x-kubernetes-validations'] ?? []).map(({ message = '', fieldPath = '' }) => ({
+  const onRoot = (root['x-kubernetes-validations'] ?? []).map(({ rule, fieldPath = '', ...messages }) => ({
     path: fieldPath.slice(1),
     isGiven: false,
     complaints: [],
-    messages: [message],
+    rules: [{ expression: rule, ...messages }],
   }));
   return [...onRoot, ...walk(root.properties?.['spec'] ?? {}, 'spec')];
 }
@@ -55,7 +55,10 @@ function walk(schema: Schema, path: string): Place[] {
     path,
     isGiven: properties === undefined,
     complaints: complaintsIn(schema),
-    messages: (schema['x-kubernetes-validations'] ?? []).map((rule) => rule.message ?? rule.messageExpression ?? ''),
+    rules: (schema['x-kubernetes-validations'] ?? []).map(({ rule, ...messages }) => ({
+      expression: rule,
+      ...messages,
+    })),
   };
   const unknown = { ...NOTHING, path: `${path}.*`, complaints: ['unknown field'] };
   const missing = (required ?? []).map((name) => ({
@@ -73,9 +76,9 @@ function walk(schema: Schema, path: string): Place[] {
   ];
 }
 
-const NOTHING = { isGiven: false, messages: [] };
+const NOTHING = { isGiven: false, rules: [] };
 
-/** A pattern only quotes itself; the rule beside it is among the messages. */
+/** A pattern only quotes itself; the rule beside it is among the rules. */
 function complaintsIn(schema: Schema): string[] {
   const { type, minimum, maximum, maxLength, maxItems, maxProperties } = schema;
   const all: readonly (readonly [unknown, string])[] = [

@@ -3,21 +3,21 @@ import {
   at,
   choice,
   count,
+  type Expected,
   type Field,
   group,
   long,
   type Mistake,
   taking,
   quantity,
+  rule,
   text,
   unknownIn,
   wrong,
 } from './field.ts';
-import { labelKey, nodeSelector, resources, tolerations } from './placement.ts';
+import { nodeSelector, resources, tolerations } from './placement.ts';
 
 const digest = `sha256:${'0'.repeat(64)}`;
-
-const size = 'write a size with a unit, such as 10Gi';
 
 /** Mistakes in what every kind has. */
 export const inEvery: readonly Mistake[] = [
@@ -38,21 +38,15 @@ export function inNames(most: number): readonly Mistake[] {
     metadata: { name },
     spec: {},
     field: 'metadata.name',
-    says: `must begin with a letter, have only a-z, 0-9 and -, and at most ${most} characters`,
+    says: rule(`self.metadata.name.size() <= ${most}`),
   }));
 }
 
 export const secret = (path: string): Field =>
-  text(
-    path,
-    63,
-    'write the name of a Secret in this namespace: a-z, 0-9, - and .',
-    ['', 'Mine', 'a..b', 'vault/admin'],
-    {
-      full: '0-my.own',
-      edge: 'a'.repeat(63),
-    },
-  );
+  text(path, 63, ['', 'Mine', 'a..b', 'vault/admin'], {
+    full: '0-my.own',
+    edge: 'a'.repeat(63),
+  });
 
 const ofIssuer = (field: string) => ({
   path: `tls.issuerRef.${field}`,
@@ -62,15 +56,15 @@ const ofIssuer = (field: string) => ({
 export const issuerRef: Field = group(
   'tls.issuerRef',
   {
-    name: text(ofIssuer('name'), 253, 'write the name of an issuer', ['', 'My', 'a b'], {
+    name: text(ofIssuer('name'), 253, ['', 'My', 'a b'], {
       full: 'site',
       edge: 'a'.repeat(253),
     }),
-    kind: text(ofIssuer('kind'), 63, 'write a kind, such as Issuer or ClusterIssuer', ['', 'issuer'], {
+    kind: text(ofIssuer('kind'), 63, ['', 'issuer'], {
       full: 'ClusterIssuer',
       edge: 'A'.repeat(63),
     }),
-    group: text(ofIssuer('group'), 253, 'write the name of an API group', ['', 'cert-manager.io/v1'], {
+    group: text(ofIssuer('group'), 253, ['', 'cert-manager.io/v1'], {
       full: 'example.org',
       edge: 'a'.repeat(253),
     }),
@@ -84,22 +78,16 @@ const bundle = (field: string): Field =>
   text(
     { path: `tls.${field}`, give: (value) => ({ tls: { caSecretName: 'ca', [field]: value } }) },
     32_768,
-    'write certificates in PEM',
     ['', 'AAAA', pem('CERTIFICATE').trim(), pem('CERTIFICATE') + pem('PRIVATE KEY')],
     { full: pem('CERTIFICATE'), edge: pem('CERTIFICATE').repeat(500) },
   );
 
-const ref = (path: string, kind: string, standard: string): Field =>
-  text(
-    path,
-    32,
-    `write the name of ${kind} in this namespace: a letter, then a-z, 0-9 and -, such as ${standard}`,
-    ['', 'other/one', 'one.example.com', '1st', 'One'],
-    { full: `my-${standard}`, edge: 'a'.repeat(32) },
-  );
+const ref = (path: string, standard: string): Field =>
+  text(path, 32, ['', 'other/one', 'one.example.com', '1st', 'One'], { full: `my-${standard}`, edge: 'a'.repeat(32) });
 
 /** A field whose value is for ever; also its default is. */
-export function immutable(field: Field, path: string, says: string): Field {
+export function immutable(field: Field, path: string): Field {
+  const says = rule(`self.${path} == oldSelf.${path}`);
   const change = (what: string, spec: object, patch: object) => ({ what, spec, patch, field: 'spec', says });
   return {
     ...field,
@@ -111,29 +99,26 @@ export function immutable(field: Field, path: string, says: string): Field {
 }
 
 export function storage(path: string): Field {
-  const change = (what: string, was: object | undefined, is: object | null, says: string) => ({
+  const change = (what: string, was: object | undefined, is: object | null, says: Expected) => ({
     what,
     spec: was === undefined ? {} : { [path]: was },
     patch: { [path]: is },
     field: 'spec',
-    says: `${path}.${says}`,
+    says,
   });
-  const isOther = 'storageClassName cannot be changed: make a new resource with the class you want and move the data';
-  const isLess = 'size may only grow: write at least the present size';
+  const isOther = rule(`oldSelf.${path}.storageClassName`);
+  const isLess = rule(`oldSelf.${path}.size`);
   return {
     ...group(path, {
-      size: quantity(`${path}.size`, size, ['', 'large', '-1Gi', '10 Gi', '10GB', '0', 10, '10', '1023Ki', 'huge'], {
+      size: quantity(`${path}.size`, ['', 'large', '-1Gi', '10 Gi', '10GB', '0', 10, '10', '1023Ki', 'huge'], {
         full: '1.5Ti',
         edge: '1Mi',
         takes: [10_737_418_240, '1e10', '.5Gi'],
       }),
-      storageClassName: text(
-        `${path}.storageClassName`,
-        253,
-        'write the name of a StorageClass: a-z, 0-9, - and .',
-        ['', 'fast disks', 'Fast'],
-        { full: 'fast.example.com', edge: 'a'.repeat(253) },
-      ),
+      storageClassName: text(`${path}.storageClassName`, 253, ['', 'fast disks', 'Fast'], {
+        full: 'fast.example.com',
+        edge: 'a'.repeat(253),
+      }),
     }),
     changes: [
       change(`a smaller ${path}`, { size: '10Gi' }, { size: '10239Mi' }, isLess),
@@ -174,7 +159,7 @@ export const networkPolicy: Field = taking(
         Array.from({ length: 17 }, (_, i) => `10.0.${i}.0/24`),
         'at most 16 items',
       ),
-      ...text(range, 43, 'write a range of addresses, such as 10.0.0.0/24', ['', '10.0.0.1', 'node-1'], {}).mistakes,
+      ...text(range, 43, ['', '10.0.0.1', 'node-1'], {}).mistakes,
     ],
     full: { nodeCIDRs: ['10.0.0.0/24', '2001:db8::/64'] },
     edge: { nodeCIDRs: Array.from({ length: 16 }, (_, i) => `10.0.${i}.0/24`) },
@@ -188,7 +173,6 @@ const image: Field = also(
     text(
       'image',
       255,
-      'write an image as [registry/]name[:tag][@sha256:digest], such as quay.io/',
       ['my image', '', 'quay.io/a/b:1:2', 'quay.io/a/b:', 'a@sha256:12', 'https://quay.io/a', 'nginx：1'],
       {
         full: `registry.example.com:5000/kolla/my_own-image.name:2025.1-ubuntu-noble@${digest}`,
@@ -205,7 +189,7 @@ const image: Field = also(
 
 /** An image that stands for several, of which `base` is one. */
 export function ofSeveral(base: string): Field {
-  const says = `image stands for several images, of which ${base} is one: write it with a tag and without a digest`;
+  const says = rule(`(^|/)${base}(`);
   const bad = [`${base}@${digest}`, `quay.io/a/${base}:2025.1@${digest}`];
   return also(image, ...bad.map((value) => wrong('image', value, says, { field: 'spec' })));
 }
@@ -221,7 +205,7 @@ export const shared: Readonly<Record<string, Field>> = {
     wrong(
       { path: 'release', give: (value) => ({ release: value, image: 'quay.io/openstack.kolla/other:2025.2-x' }) },
       '2026.1',
-      'name two releases',
+      rule("self.image.contains(':' + self.release)"),
       { field: 'spec' },
     ),
   ),
@@ -230,14 +214,14 @@ export const shared: Readonly<Record<string, Field>> = {
   tolerations,
   storage: storage('storage'),
   deletionPolicy: { ...choice('deletionPolicy', ['Retain', 'Delete']), full: 'Delete' },
-  mariadbRef: immutable(ref('mariadbRef', 'a MariaDB', 'mariadb'), 'mariadbRef', 'mariadbRef cannot be changed'),
-  rabbitmqRef: ref('rabbitmqRef', 'a RabbitMQ', 'rabbitmq'),
-  memcachedRef: ref('memcachedRef', 'a Memcached', 'memcached'),
-  keystoneRef: ref('keystoneRef', 'a Keystone', 'keystone'),
-  placementRef: ref('placementRef', 'a Placement', 'placement'),
-  glanceRef: ref('glanceRef', 'a Glance', 'glance'),
-  neutronRef: ref('neutronRef', 'a Neutron', 'neutron'),
-  ovnRef: ref('ovnRef', 'an OVNNetwork', 'ovn'),
+  mariadbRef: immutable(ref('mariadbRef', 'mariadb'), 'mariadbRef'),
+  rabbitmqRef: ref('rabbitmqRef', 'rabbitmq'),
+  memcachedRef: ref('memcachedRef', 'memcached'),
+  keystoneRef: ref('keystoneRef', 'keystone'),
+  placementRef: ref('placementRef', 'placement'),
+  glanceRef: ref('glanceRef', 'glance'),
+  neutronRef: ref('neutronRef', 'neutron'),
+  ovnRef: ref('ovnRef', 'ovn'),
   database: group('database', { secretName: secret('database.secretName') }, [
     {
       what: 'a database password',
@@ -267,16 +251,16 @@ export const shared: Readonly<Record<string, Field>> = {
         what: 'TLS without an authority',
         spec: { tls: {} },
         field: 'spec.tls',
-        says: 'somebody has to sign its certificate: write issuerRef or caSecretName',
+        says: rule('has(self.issuerRef) || has(self.caSecretName)'),
       },
     ],
   ),
   publicEndpoint: endpoint('publicEndpoint'),
-  priorityClassName: text('priorityClassName', 63, 'write the name of a PriorityClass', ['', 'High'], {
+  priorityClassName: text('priorityClassName', 63, ['', 'High'], {
     full: 'cloud-data',
     edge: 'a'.repeat(63),
   }),
-  topologyKey: text('topologyKey', 253, labelKey, ['', 'a rack', 'Example.com/rack'], {
+  topologyKey: text('topologyKey', 253, ['', 'a rack', 'Example.com/rack'], {
     full: 'topology.kubernetes.io/zone',
     edge: 'a'.repeat(63),
   }),
@@ -288,15 +272,8 @@ export const shared: Readonly<Record<string, Field>> = {
     edge: false,
   },
   region: immutable(
-    text(
-      'region',
-      64,
-      'write a region: letters, digits, _, . and - that begins and ends with a letter or digit, such as RegionOne',
-      ['', 'eu/west', 'Zürich', 'eu-'],
-      { full: 'eu_West-1.a', edge: 'a'.repeat(64) },
-    ),
+    text('region', 64, ['', 'eu/west', 'Zürich', 'eu-'], { full: 'eu_West-1.a', edge: 'a'.repeat(64) }),
     'region',
-    'region cannot be changed',
   ),
 };
 
@@ -304,7 +281,6 @@ function endpoint(field: string): Field {
   return text(
     field,
     255,
-    'write a URL without the version and without / at its end, such as https://glance.cloud.example.org',
     ['', 'glance.cloud.example.org', 'https://glance.cloud.example.org/', 'https://me:secret@cloud.example.org'],
     { full: 'https://[2001:db8::1]:9292/image', edge: `http://${'a'.repeat(248)}` },
   );
