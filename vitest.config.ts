@@ -14,6 +14,9 @@ const unit: ProjectOptions[] = [
     name: 'unit',
     include: ['{src,scripts}/**/*.test.ts', 'test/{diagnostics,model,sandbox-conformance,scenarios}/**/*.test.ts'],
     exclude: ['**/*.sim.test.ts', '**/*.mutation.test.ts', '**/*.integration.test.ts'],
+    // Test files share their worker, so that modules are loaded and optimized once.
+    isolate: false,
+    setupFiles: ['test/support/unit-setup.ts'],
     ...timeout(15),
   },
 ];
@@ -72,6 +75,8 @@ export default defineConfig({
   test: {
     // Vitest leaves one core unused by default, which is half of a two-core CI runner.
     maxWorkers: '100%',
+    // Node runs the TypeScript files directly, which is faster than Vite's module runner. `vi.mock` is not available.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     // Projects run one after the other, because each of them can use every core.
     projects: [...unit, ...sim, ...integration, ...ui, ...e2e, ...mutation].map((test, index) => ({
       extends: true,

@@ -8,7 +8,7 @@ import { parseArgs } from 'node:util';
 import { openStackControlPlane } from '../src/machines/openstackcontrolplane.ts';
 import { systemClock as clock } from '../src/runtime/system.ts';
 import { isWrite, OperatorProcess, requests } from '../test/api-server/operator.ts';
-import { cpuSeconds } from '../test/support/cpu.ts';
+import { cpuSeconds } from './cpu.ts';
 import { shareOf, tellShare } from '../test/support/share.ts';
 import { asInstalled, bringUp, build, idle, makeNamespace, onCluster, synced, wait, type Place } from './place.ts';
 

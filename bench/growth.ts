@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { memcached } from '../src/machines/memcached.ts';
 import { OperatorProcess } from '../test/api-server/operator.ts';
-import { cpuSeconds } from '../test/support/cpu.ts';
+import { cpuSeconds } from './cpu.ts';
 import { versionOf } from '../test/operator-upgrade/version.ts';
 import { asInstalled, bringUp, build, idle, makeNamespace, onCluster, synced, wait, type Place } from './place.ts';
 

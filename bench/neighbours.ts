@@ -10,7 +10,7 @@ import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { systemClock as clock } from '../src/runtime/system.ts';
-import { cpuSeconds } from '../test/support/cpu.ts';
+import { cpuSeconds } from './cpu.ts';
 import { shareOf } from '../test/support/share.ts';
 import { inputs, othersGroup } from './inputs.ts';
 import { makeNamespace, onCluster, readyIn, removeNamespace, wait, Watched, write, type Place } from './place.ts';

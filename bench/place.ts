@@ -9,7 +9,7 @@ import { HttpKubeClient } from '../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../src/runtime/client/config.ts';
 import { systemClock as clock } from '../src/runtime/system.ts';
 import { OperatorProcess } from '../test/api-server/operator.ts';
-import { cpuSeconds } from '../test/support/cpu.ts';
+import { cpuSeconds } from './cpu.ts';
 import { startRealCluster, type RealCluster } from '../test/support/real-cluster.ts';
 
 const limitMiB = 384;

@@ -3,7 +3,15 @@ import { describe, expect, it } from 'vitest';
 import { transition } from 'xstate';
 import type { Kind } from '../../src/machines/engine/kind.ts';
 import { compiled, decide } from '../../src/machines/engine/machine/decide.ts';
-import { deletionSteps, fact, lifecycles, progresses, type Facts } from '../../src/machines/engine/machine/facts.ts';
+import {
+  deletionSteps,
+  fact,
+  lifecycles,
+  progresses,
+  type Facts,
+  type Progress,
+} from '../../src/machines/engine/machine/facts.ts';
+import { describeTerm, evaluate, type Term } from '../../src/machines/engine/machine/terms.ts';
 import { machines, namesOf } from '../support/machines.ts';
 
 /** Every combination of `values` over `names`. */
@@ -16,20 +24,19 @@ function* combinations<V>(names: readonly string[], values: readonly V[]): Gener
   for (const tail of combinations(rest, values)) for (const value of values) yield { [first]: value, ...tail };
 }
 
+/** Guards distinguish only done from not done, so `todo` represents every other value. A test below verifies this. */
+const representatives = ['todo', 'done'] as const;
+
 function* everyFacts(kind: Kind): Generator<Facts> {
-  const facts = new Map(progresses.map((is) => [is, fact(is)] as const));
-  const of = (is: (typeof progresses)[number]) => facts.get(is) ?? fact(is);
-  const none = Object.fromEntries(deletionSteps.map((step) => [step, of('todo')])) as Facts['deletion'];
-  // With more steps than five the words that no guard tells apart are left to the shorter machines.
-  const words = kind.stepNames.length > 5 ? (['todo', 'done', 'failed'] as const) : progresses;
-  for (const steps of combinations(kind.stepNames, words)) {
-    const folded = Object.fromEntries(Object.entries(steps).map(([name, is]) => [name, of(is)]));
+  const none = Object.fromEntries(deletionSteps.map((step) => [step, fact('todo')])) as Facts['deletion'];
+  for (const steps of combinations(kind.stepNames, representatives)) {
+    const folded = Object.fromEntries(Object.entries(steps).map(([name, is]) => [name, fact(is)]));
     for (const lifecycle of lifecycles) {
       if (lifecycle !== 'deleting') {
         yield { lifecycle, steps: folded, deletion: none };
         // What a step that has been done does now is asked only where all have been.
         for (const name of kind.stepNames) {
-          const ill = { ...of('done'), healthy: false };
+          const ill = { ...fact('done'), healthy: false };
           if (Object.values(steps).every((is) => is === 'done'))
             yield { lifecycle, steps: { ...folded, [name]: ill }, deletion: none };
         }
@@ -38,12 +45,34 @@ function* everyFacts(kind: Kind): Generator<Facts> {
       // While deleting only the deletion facts are read: each of them with the steps all todo or all done.
       if (!Object.values(steps).every((is) => is === 'todo') && !Object.values(steps).every((is) => is === 'done'))
         continue;
-      for (const deletion of combinations(deletionSteps, progresses)) {
-        const ends = Object.fromEntries(Object.entries(deletion).map(([name, is]) => [name, of(is)]));
+      for (const deletion of combinations(deletionSteps, representatives)) {
+        const ends = Object.fromEntries(Object.entries(deletion).map(([name, is]) => [name, fact(is)]));
         yield { lifecycle, steps: folded, deletion: ends as Facts['deletion'] };
       }
     }
   }
+}
+
+/** Returns the facts with every step that is not done, including the deletion steps, set to `progress`. */
+function withUnfinishedAs(facts: Facts, progress: Progress): Facts {
+  const replace = (steps: Facts['steps']) =>
+    Object.fromEntries(Object.entries(steps).map(([name, step]) => [name, step.is === 'done' ? step : fact(progress)]));
+  return { ...facts, steps: replace(facts.steps), deletion: replace(facts.deletion) as Facts['deletion'] };
+}
+
+/** Returns the distinct guard terms of all transitions of the machine. */
+function guardTermsOf(kind: Kind): Term[] {
+  const machine = compiled(kind);
+  const terms = statesOf(kind)
+    .concat('Deleting')
+    .flatMap((state) => machine.getStateNodeById(`${machine.id}.${state}`).always ?? [])
+    .flatMap(({ guard }) => {
+      if (guard === undefined) return [];
+      // Any other guard could read the facts without going through a term.
+      expect(guard).toMatchObject({ type: 'hold' });
+      return (guard as unknown as { params: { terms: Term[] } }).params.terms;
+    });
+  return [...new Map(terms.map((term) => [describeTerm(term), term])).values()];
 }
 
 const statesOf = (kind: Kind): string[] => [
@@ -72,7 +101,7 @@ function byXState(kind: Kind, state: string, facts: Facts): { state: string; cro
 /** The exceptions to confluence: stored states from which the same facts lead elsewhere. There are none. */
 const exceptions: readonly string[] = [];
 
-describe.each(machines.map((same) => ({ name: namesOf(same), kind: same[0] })))('$name', ({ name, kind }) => {
+describe.each(machines.map((same) => ({ name: namesOf(same), kind: same[0] })))('$name', ({ kind }) => {
   const states = statesOf(kind);
   const { version } = kind.plan;
 
@@ -84,7 +113,7 @@ describe.each(machines.map((same) => ({ name: namesOf(same), kind: same[0] })))(
       for (const state of states) {
         const once = decide(kind, { version, state }, facts);
         decisions += 1;
-        if (decisions % 50 === 0) {
+        if (decisions % 7 === 0) {
           const { state: rest, crossed } = byXState(kind, state, facts);
           if (rest !== once.state || !isDeepStrictEqual(crossed, once.crossed))
             wrong.push(`${state}: ${once.state}, but XState itself says ${rest}`);
@@ -98,8 +127,16 @@ describe.each(machines.map((same) => ({ name: namesOf(same), kind: same[0] })))(
       if (JSON.stringify(twice.effects) !== JSON.stringify(scratch.effects))
         wrong.push(`effects differ in ${scratch.state}`);
     }
-    console.log(`${name}: ${decisions} decisions over ${states.length} states agree`);
     expect(wrong.slice(0, 10)).toEqual([]);
+  });
+
+  it('has no guard that distinguishes between the values of a step that is not done', () => {
+    const terms = guardTermsOf(kind);
+    expect(terms.length).toBeGreaterThan(kind.stepNames.length);
+    const results = (facts: Facts) => terms.filter((term) => evaluate(term, facts).holds).map(describeTerm);
+    for (const facts of everyFacts(kind))
+      for (const progress of progresses.filter((value) => value !== 'done'))
+        expect(results(withUnfinishedAs(facts, progress)), progress).toEqual(results(facts));
   });
 
   it('begins at Pending where the stored state is unknown, or of a version that nothing translates', () => {

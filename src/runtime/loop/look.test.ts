@@ -2,28 +2,41 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
 import { isReady, testCloud, type TestCloud } from '../../../test/support/cloud.ts';
-import type { KubeObject, ResourceType } from '../../kube/object.ts';
-import type { Digest } from '../../machines/engine/digest.ts';
+import type { KubeClient } from '../../kube/client.ts';
+import type { KubeObject } from '../../kube/object.ts';
 import { nova } from '../../machines/nova.ts';
-import { novaFiles } from '../../machines/parts/openstack/nova-files.ts';
 
-vi.mock('../../machines/parts/openstack/nova-files.ts', async (original) => {
-  const real = await original<typeof import('../../machines/parts/openstack/nova-files.ts')>();
-  return { ...real, novaFiles: vi.fn(real.novaFiles) };
-});
+/** `NAME RESOURCE_VERSION` of every copy of a Secret whose data the operator has read. */
+const digested: string[] = [];
 
-const digested = vi.hoisted((): string[] => []);
-
-vi.mock('../caches/slim.ts', async (original) => {
-  const real = await original<typeof import('../caches/slim.ts')>();
-  const slimmer = (digest: Digest) => (type: ResourceType) => (object: KubeObject) => {
-    if (object.kind === 'Secret') digested.push(`${object.metadata.name} ${object.metadata.resourceVersion}`);
-    return real.slimmer(digest)(type)(object);
+/** Returns a copy of a Secret that records the first read of its data. Returns other objects unchanged. */
+function recordingReads<T extends KubeObject>(object: T): T {
+  if (object.kind !== 'Secret') return object;
+  let isRead = false;
+  return {
+    ...object,
+    get data() {
+      if (!isRead) digested.push(`${object.metadata.name} ${object.metadata.resourceVersion}`);
+      isRead = true;
+      return object['data'];
+    },
   };
-  return { ...real, slimmer };
-});
+}
 
-let parses = 0;
+/** Wraps the two sources of the cache: write responses and watch events. */
+function recordingClient(client: KubeClient): KubeClient {
+  return {
+    ...client,
+    create: async (type, object, options) => recordingReads(await client.create(type, object, options)),
+    apply: async (type, object, options) => recordingReads(await client.apply(type, object, options)),
+    watch: async function* (type, options) {
+      for await (const event of client.watch(type, options))
+        yield ('object' in event ? { ...event, object: recordingReads(event.object) } : event) as never;
+    },
+  };
+}
+
+let parsedSpecs: { readonly extraConfig: unknown }[] = [];
 let cloud: TestCloud;
 let looks = 0;
 const reconciled: string[] = [];
@@ -35,17 +48,17 @@ beforeAll(async () => {
     reconciled.push(kind);
     if (kind === 'Nova') looks += 1;
   };
-  await cloud.start({ hooks: { outcome } });
+  await cloud.start({ client: recordingClient(cloud.world.client()), hooks: { outcome } });
   const { spec } = parse(readFileSync('samples/controlplane-minimal.yaml', 'utf8')) as { spec: object };
   await cloud.apply('OpenStackControlPlane', 'cloud', spec);
   expect(await cloud.clock.until(() => isReady(cloud.cr('OpenStackControlPlane', 'cloud')), 600_000)).toBe(true);
   await cloud.clock.advance(60_000);
-  parses = parsing.mock.calls.length;
+  parsedSpecs = parsing.mock.results.map(({ value }) => value.data);
 });
 
 it('parses a spec once as it is stored and once as its control plane wants it, however often its status is written', () => {
   expect(looks).toBeGreaterThan(10);
-  expect(parses).toBe(2);
+  expect(parsedSpecs).toHaveLength(2);
 });
 
 it('looks at a Memcached as it is made and as its Pod comes up: not for its own writes, nor for the five that come to use it', () => {
@@ -58,7 +71,8 @@ it('digests each version of a Secret once, though the answer and the watch both 
 });
 
 it('renders the files of a resource once a look, however many workloads and Jobs ask for them', async () => {
-  vi.mocked(novaFiles).mockClear();
+  // Only the function that renders the files reads this field of the stored spec, once per call.
+  const renders = vi.spyOn(parsedSpecs.at(-1)!, 'extraConfig', 'get');
   looks = 0;
   await cloud.admin.mergePatch(
     cloud.typeOf('Nova'),
@@ -69,5 +83,5 @@ it('renders the files of a resource once a look, however many workloads and Jobs
   );
   await cloud.clock.advance(60_000);
   expect(looks).toBeGreaterThan(0);
-  expect(vi.mocked(novaFiles).mock.calls.length).toBe(looks);
+  expect(renders).toHaveBeenCalledTimes(looks);
 });

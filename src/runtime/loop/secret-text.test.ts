@@ -1,6 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
-import { costOf } from '../../../test/support/cost.ts';
+import { describe, expect, it, vi } from 'vitest';
 import { withoutSecrets } from './secret-text.ts';
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
@@ -141,11 +140,17 @@ describe('withoutSecrets', () => {
     expect(withoutSecrets(`import json: ${line}`, [key, script])).toBe('import json: ***');
   });
 
-  it('takes no longer for a value that is as dull as the text: one thread serves all namespaces', () => {
-    const cost = (length: number): number =>
-      costOf(() => void withoutSecrets('a'.repeat(length / 8), ['a'.repeat(length)]));
-    // Sixteen times as long; by the square it would be 256 times.
-    expect(cost(32_000)).toBeLessThan(64 * Math.max(cost(2000), 0.1));
+  it('reads a linear number of characters when the text and the value repeat one character', () => {
+    const charactersRead = (length: number): number => {
+      const compared = vi.spyOn(String.prototype, 'charCodeAt');
+      const copied = vi.spyOn(String.prototype, 'slice');
+      withoutSecrets('a'.repeat(length / 2), ['a'.repeat(length)]);
+      const count = copied.mock.results.reduce((sum, { value }) => sum + value.length, compared.mock.calls.length);
+      vi.restoreAllMocks();
+      return count;
+    };
+    // The input is 16 times as long. A quadratic search would read 256 times as many characters.
+    expect(charactersRead(3200)).toBeLessThan(20 * charactersRead(200));
   });
 
   it('leaves a log that has no secret as it is', () => {

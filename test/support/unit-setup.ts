@@ -1,0 +1,17 @@
+/** Runs before each test file of the `unit` project. */
+import fc from 'fast-check';
+import { afterAll, afterEach, beforeEach, expect, vi } from 'vitest';
+import { firstSeed } from './tier.ts';
+import { watch } from './watchdog.ts';
+
+fc.configureGlobal({ seed: firstSeed });
+
+const file = expect.getState().testPath ?? 'unknown file';
+watch(file);
+beforeEach(({ task }) => watch(task.fullName, task.timeout));
+afterEach(() => watch(file));
+
+// The next file runs in the same worker and shares every module with this one.
+afterAll(() => {
+  vi.restoreAllMocks();
+});
