@@ -40,6 +40,8 @@ afterEach(() => {
 });
 
 describe('A release that takes something away from the schema', () => {
+  // detects-mutation: contract-ignores-terminating-pods
+  // detects-mutation: rollback-after-contract
   it('does so once no Pod of the one before is left, and has no way back then', async () => {
     const seen: string[][] = [];
     await ask(madeUp);

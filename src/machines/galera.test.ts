@@ -71,6 +71,7 @@ describe('A Galera cluster', () => {
     expect(JSON.stringify(cloud.get(Builtin.Deployment, 'm-proxy'))).toMatch(/preferredDuring.*"topologyKey":"rack"/);
   });
 
+  // detects-mutation: rollout-ignores-unavailable-member
   it('replaces one member at a time, and none while another is away', async () => {
     await write(cluster);
     await settled();
@@ -111,6 +112,7 @@ describe('A Galera cluster', () => {
     expect(cr()?.['status']).toMatchObject({ dataID });
   });
 
+  // detects-mutation: loss-of-all-volumes-ignored
   it('loses one volume after the other without a question, and asks when all are gone', async () => {
     await write(cluster);
     await settled();

@@ -42,6 +42,7 @@ const file = 'keystone.conf' as const;
 const extra = (section: string, key: string, value: string) => ({ file, section, key, value });
 
 describe('the configuration of Keystone', () => {
+  // detects-mutation: keystone-without-database
   it('speaks to its own database with its own user', () => {
     expect(configuration({})['database']?.['connection']).toBe(
       'mysql+pymysql://a__keystone:pw@mariadb.ns.svc:3306/a__keystone',
@@ -81,6 +82,7 @@ describe('the configuration of Keystone', () => {
 });
 
 describe('the keys of Keystone', () => {
+  // detects-mutation: fernet-keys-not-mounted
   it.each([
     { section: 'fernet_tokens', secret: 'a-fernet-keys' },
     { section: 'credential', secret: 'a-credential-keys' },

@@ -144,6 +144,7 @@ describe('every Pod of every kind', () => {
     expect(new Set(list.match(/[a-z-]+/g))).toEqual(new Set([...rows].map(([, image]) => image)));
   });
 
+  // detects-mutation: db-sync-without-config
   it('has every file below /etc that its commands, or the files they read, name: mounted, or in the image', async () => {
     const inImages = await readFile('docs/kolla.md', 'utf8');
     const isThere = (path: string, files: Map<string, string>) => files.has(path) || inImages.includes(`\`${path}\``);
@@ -171,6 +172,7 @@ describe('every Pod of every kind', () => {
     expect(needed.filter((option) => !has.has(option))).toEqual([]);
   });
 
+  // detects-mutation: nova-endpoint-without-version
   it('stands in the catalog as clients look it up, with the roles that others ask of it', () => {
     const entries = [...all.secrets].flatMap(([, { 'catalog.json': text }]) =>
       text === undefined ? [] : [JSON.parse(text) as Record<string, unknown>],
@@ -185,6 +187,7 @@ describe('every Pod of every kind', () => {
     ]);
   });
 
+  // detects-mutation: api-listens-on-loopback
   it('logs in to the project of the services, seals what it caches, and listens for others', () => {
     const texts = [...all.secrets].flatMap(([, data]) => Object.values(data)).join('\n');
     const valuesOf = (option: string) => [...new Set(texts.match(new RegExp(`^${option} = .*$`, 'gm')))];
@@ -216,6 +219,7 @@ describe('every Pod of every kind', () => {
     },
   );
 
+  // detects-mutation: tmp-not-writable
   it('may write wherever it is told to: its own root is read-only', () => {
     const barred = all.pods.flatMap(([name, pod]) =>
       pod.containers.flatMap((container) => {
@@ -266,6 +270,7 @@ describe('every Pod of every kind', () => {
     expect(modules.filter((module) => !inImages.includes(`\`${module}\``))).toEqual([]);
   });
 
+  // detects-mutation: api-without-probes
   it('is asked whether it is ready before anybody is sent to it, by a port or a program of its own', () => {
     const servers = all.pods.filter(([name]) => !name.startsWith('Job/'));
     const unasked = servers.filter(([, { containers }]) => containers.some((one) => one.readinessProbe === undefined));
@@ -284,6 +289,7 @@ describe('every Pod of every kind', () => {
     }
   });
 
+  // detects-mutation: glance-rolling-update
   it('leaves its volume before the next one takes it', () => {
     const held = all.makers.filter(
       (maker) => maker.kind === 'Deployment' && JSON.stringify(maker['spec']).includes('persistentVolumeClaim'),

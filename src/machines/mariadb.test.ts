@@ -25,6 +25,7 @@ afterEach(() => shell.end());
 const start = () => shell.run(fileOf('start.sh'), { '/var/lib/mysql/': '', '/etc/mariadb/': '' }).status;
 
 describe('the start of MariaDB', () => {
+  // detects-mutation: mariadb-root-password-not-set
   it('sets the password of root each time: the image takes none from the environment', () => {
     for (const _ of ['first', 'again']) {
       expect(start()).toBe(0);

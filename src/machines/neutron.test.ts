@@ -71,6 +71,7 @@ describe('Neutron', () => {
     expect(cloud.get(Builtin.Deployment, 'neutron-server')?.metadata.generation).toBe(before);
   });
 
+  // detects-mutation: neutron-without-ovn-connections
   it('finds the databases of OVN by ml2_conf.ini, where its driver looks', () => {
     const secret = (name: string, ...keys: string[]) =>
       live(Builtin.Secret, name, { digests: Object.fromEntries(keys.map((key) => [key, digest(key)])) });

@@ -52,6 +52,7 @@ describe.each([
     return shell.calls();
   };
 
+  // detects-mutation: ovsdb-without-tcp-listener
   it('listens where its Service leads: by itself it has a socket only', () => {
     expect(start().at(-1)?.split(' ')).toContain(`--remote=pssl:${port}:0.0.0.0`);
     expect(specOf(`${id}-member`).ports?.map((each) => each.port)).toEqual([port]);
@@ -67,6 +68,7 @@ describe.each([
 });
 
 describe('northd', () => {
+  // detects-mutation: northd-without-databases
   it('is told by its arguments where both databases are: it reads no environment', () => {
     expect(containerOf('northd', addresses).command).toEqual(
       expect.arrayContaining(['--ovnnb-db=ssl:10.96.0.6:6641', '--ovnsb-db=ssl:[fd00::7]:6642']),

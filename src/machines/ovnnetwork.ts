@@ -98,6 +98,7 @@ const south: Side = {
   replicas: (cr) => cr.southboundDBReplicas,
 };
 
+// mutation-site: ovn-without-node-agents
 const onNodes = ovnNodeParts<Spec>({
   base: north.image,
   southbound: (scope) => addressOf(scope, south),

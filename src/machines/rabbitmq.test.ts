@@ -39,6 +39,7 @@ describe('the Pod of RabbitMQ', () => {
     expect(ready).not.toContain('rabbitmq-diagnostics');
   });
 
+  // detects-mutation: rabbitmq-definitions-not-loaded
   it('gives its user the password of the Secret at each start: from the environment it is taken once', () => {
     const read = (file: string) => fill(made('config').files?.[file] ?? [], ({ key }) => `the ${key}`);
     const [, file = ''] = /^load_definitions = \/etc\/rabbitmq\/(.+)$/m.exec(read('rabbitmq.conf')) ?? [];

@@ -56,6 +56,8 @@ describe('the entry of a service', () => {
     keystone.projects.push({ id: 'service', name: 'service', domain_id: 'default' });
   });
 
+  // detects-mutation: catalog-entries-duplicated
+  // detects-mutation: service-user-without-role
   it('is one user with its role, one service, and one endpoint for each interface, however often it is made', async () => {
     for (const _ of ['first', 'again', 'and again']) expect(await made(worst)).toMatchObject({ code: 0, stderr: '' });
     expect(keystone.users.map(({ name }) => name)).toEqual(['admin', 'placement']);
@@ -103,6 +105,7 @@ describe('the entry of a service', () => {
     ]);
   });
 
+  // detects-mutation: catalog-errors-ignored
   it.each([
     { what: 'the password of admin is another', ofAdmin: 'x', harm: () => {}, says: 'requires authentication' },
     {
@@ -183,6 +186,7 @@ urllib.request.urlopen(urllib.request.Request("http://${keystone.address}/bootst
     chmodSync(manage, 0o755);
   });
 
+  // detects-mutation: service-project-not-created
   it('leaves the project in which the users of the services are, and one identity service, however often it runs', async () => {
     for (const _ of ['first', 'again']) expect(await job(given, 'bootstrap')).toMatchObject({ code: 0, stderr: '' });
     expect(keystone.projects.map(({ name }) => name)).toEqual(['admin', 'service']);

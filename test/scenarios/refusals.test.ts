@@ -22,6 +22,8 @@ import { isAt, pathsIn, placesOf, schemaOf } from '../api-server/refusals/places
 import { findRule } from '../support/cel-rules.ts';
 
 /** The rows that a real API server is asked in test/api-server, asked of the sandbox. */
+// detects-mutation: mariadb-replicas-without-galera
+// detects-mutation: ovn-replicas-without-raft
 it.each(refusals)('$kind › refuses $what', (row) => {
   expect(told(() => admit(row))).toContainEqual(expectedCause(row));
 });

@@ -8,6 +8,7 @@ const child = (holds: 'data' | 'nothing') =>
   metadataFor(scopeWith(), { id: 'api', type: Builtin.Deployment, holds, nameIn: () => 'a-api' }, 'api');
 
 describe('what is made for a resource', () => {
+  // detects-mutation: owner-is-not-controller
   it('is controlled by it: it goes with it, wakes it when it changes, and can be nobody else’s', () => {
     expect(child('nothing').ownerReferences).toEqual([
       {

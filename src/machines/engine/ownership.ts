@@ -42,6 +42,7 @@ export function metadataFor<Spec>(
         kind: scope.kind,
         name: scope.name,
         uid: scope.cr.metadata.uid ?? '',
+        // mutation-site: owner-is-not-controller
         controller: true,
         blockOwnerDeletion: true,
       },

@@ -104,6 +104,7 @@ function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>)
     return { by, ...judged, due: deletionOf(part.type, live, 'Background', because) };
   }
   const due: Due = { verb: 'apply', type: part.type, object: written, uid, why, ...files };
+  // mutation-site: existing-object-not-updated
   if (!isLast) return { by, ...judged, due };
   // Both are undone in one turn: each time that anything is written, a policy has its say on all of it.
   const repair = additions === undefined ? broughtBack(scope, live, due, mirrorHint(scope, object, live)) : restoration;

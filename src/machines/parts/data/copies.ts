@@ -64,6 +64,7 @@ function look<Spec>(scope: Scope<Spec>, part: Copies<Spec>, one: Child<Spec>): F
   if (before === uid || judged.is === 'failed' || recorded === undefined) return judged;
   // It counts as one that has the data once its member answers: before that there is nothing on it, or half a copy.
   const { [one.id]: _1, ...volumes } = judged.learned?.volumes ?? {};
+  // mutation-site: loss-of-all-volumes-ignored
   if (!isThere || !hasAnswered(scope, part, one)) return { ...judged, learned: { ...judged.learned, volumes } };
   if (before === undefined) return judged;
   const message = `${at} is a new volume (${uid}): its member gets a copy from the others`;

@@ -107,6 +107,7 @@ describe('databaseOf', () => {
 });
 
 describe('connection and SQL', () => {
+  // detects-mutation: database-password-not-updated
   it('hold the password in the form that its place needs', () => {
     const database = databaseOf(given());
     const read = () => "p@ss'\\";

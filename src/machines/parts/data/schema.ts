@@ -98,6 +98,7 @@ export function contractJob<Spec extends Imaged & DatabaseSpec>(
     look: (scope) => {
       const open = running.map((each) => each.look(scope)).find(({ settled }) => !settled)?.by;
       // A rollout is complete while Pods of before still answer what they were asked.
+      // mutation-site: contract-ignores-terminating-pods
       const leaving = running.flatMap(({ id: of }) => podsOf(scope, of)).find(isLeaving);
       if (open === undefined && leaving === undefined) return child.look(scope);
       const by = { kind: 'Job', name: child.nameIn(scope) };
@@ -145,6 +146,7 @@ function newerSchema<Spec extends Imaged & DatabaseSpec>(
   if (last === undefined || have === undefined || isOutlived(last)) return undefined;
   const wanted = releaseFor(scope);
   const newest = answers[id] ?? have;
+  // mutation-site: rollback-after-contract
   if (!reads(scope.kind, wanted, newest) || jobs[contractID]?.['release'] === newest) return undefined;
   if (trustedIdentity(scope) !== last['database']) return undefined;
   if (Object.entries(part.counts?.(scope) ?? {}).some(([of, image]) => isReplaced(scope, of, image))) return undefined;

@@ -134,6 +134,7 @@ describe('a compute that is gone', () => {
     expect(story.run('forget-hosts', other, 'none')).toBe('two');
   });
 
+  // detects-mutation: compute-removed-during-rollout
   it.each([
     { what: 'its Pod is there and not ready', given: { ready: ['one'], ill: ['two'] } },
     { what: 'a node that is selected has no Pod yet', given: { ready: ['one'], selected: 2 } },

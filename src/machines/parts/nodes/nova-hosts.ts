@@ -43,6 +43,7 @@ export function hostJobs<Spec>(part: HostsPart<Spec>): readonly Child<Spec>[] {
         }),
     }),
     (scope) =>
+      // mutation-site: host-discovery-job-skipped
       mappingKey(scope, part.wanted(scope))['hosts'] === ''
         ? { reason: 'NotNeeded', message: 'there is no compute to map' }
         : undefined,
@@ -142,6 +143,7 @@ function forgetting<Spec>(part: HostsPart<Spec>, discover: Child<Spec>): Child<S
       // Its service would be taken away under a compute that has just started.
       return { ...quiet, ...again, due: deletionOf(Builtin.Job, live, 'Foreground', `the compute ${back} is back`) };
     }
+    // mutation-site: compute-removed-during-rollout
     if (gone(scope).length === 0 || !part.isComplete(scope)) return quiet;
     const found = task.look(scope);
     if (found.due?.verb === 'create') {

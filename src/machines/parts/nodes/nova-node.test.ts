@@ -121,6 +121,7 @@ describe('a compute on a node', () => {
     expect(text('libvirtd.conf')).toContain('listen_tls = 0\n');
   });
 
+  // detects-mutation: compute-has-database-access
   it.each(['kvm', 'qemu', 'fake'])(
     'of %s has no way to a database: whoever broke out of a server would have it',
     (virtType) => {
@@ -145,6 +146,7 @@ describe('the Job that maps computes', () => {
     return live(Builtin.DaemonSet, 'a-compute', due.object as unknown as Record<string, unknown>);
   };
 
+  // detects-mutation: host-discovery-job-skipped
   it('stands for the nodes whose compute is ready', () => {
     const pods = [
       computeOn('two'),

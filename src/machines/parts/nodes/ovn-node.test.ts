@@ -66,6 +66,7 @@ function commandOf(program: string): string {
   return (JSON.parse(text) as { command: string }).command;
 }
 
+// detects-mutation: ovn-without-node-agents
 it('a network is carried to nodes by Open vSwitch and ovn-controller: databases alone carry nothing', () => {
   const sets = ovnNetwork.children.filter(({ type }) => type === Builtin.DaemonSet);
   expect(sets.map(({ id }) => id)).toEqual(['ovs', 'controller']);

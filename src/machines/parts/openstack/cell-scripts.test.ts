@@ -28,6 +28,7 @@ const run = (script: string, env: Record<string, string> = {}) =>
   shell.run(script, { '/var/lib/kolla/venv/bin/python3': 'python3', '/dev/termination-log': 'said' }, env);
 
 describe('the schemas of Nova', () => {
+  // detects-mutation: cell0-mapped-after-db-sync
   it('are made in all three databases: that of cell0 is passed over without a word while cell0 is not mapped', () => {
     expect(run(novaSchemaScript('a__nova_cell0')).status).toBe(0);
     expect(readdirSync(shell.path('tables')).toSorted()).toEqual(['a__nova_cell0', 'nova', 'nova_api']);
@@ -44,6 +45,7 @@ const template = '{scheme}://{username}:{password}@{hostname}:{port}/{path}?{que
 describe('the cell', () => {
   const setUp = () => run(cellScript, { CELL: 'cell1' });
 
+  // detects-mutation: cell-duplicated
   it('is made once, however often that is asked for, and its UUID is said each time', () => {
     run(novaSchemaScript('nova_cell0'));
     const said = [1, 2, 3].map(() => {
@@ -80,6 +82,7 @@ describe('the computes', () => {
   const discover = (...hosts: string[]) => run(patience, { CELL_UUID: 'u1', HOSTS: hosts.join(' ') });
   beforeEach(() => shell.write('cells', 'cell1|u1|rabbit://a|mysql://a'));
 
+  // detects-mutation: hosts-not-discovered
   it('are mapped to their cell, those too that report late', () => {
     shell.write('reported', 'one');
     shell.write('coming', 'two', 'three');

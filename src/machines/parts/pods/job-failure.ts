@@ -46,6 +46,7 @@ export function failure<Spec>(
   if (asked !== undefined && live.metadata.annotations?.[Annotation.retriedFor] !== asked) {
     return { ...base, ...replaced(live, `retry ${asked}`) };
   }
+  // mutation-site: failed-job-not-retried
   return scope.now >= retryAt ? { ...base, ...replaced(live, `try ${attempt + 1}`) } : { ...base, wakeAt: retryAt };
 }
 

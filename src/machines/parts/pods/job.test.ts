@@ -236,6 +236,7 @@ describe('a Job that succeeded', () => {
 describe('a Job whose key changed', () => {
   const before = { jobs: { sync: key('old') } };
 
+  // detects-mutation: job-not-rerun
   it('is lost, and run again when nothing of it is there', () => {
     const found = look({ record: before });
     expect(found).toMatchObject({ is: 'lost', settled: false, due: { verb: 'create' } });

@@ -161,6 +161,7 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
   const recorded = scope.record.jobs[task.id];
   const changed = (ran: Key, known?: Key): readonly string[] =>
     changedTerms(ran, wanted, { formerly: () => formerKey(scope, task) ?? wanted, known });
+  // mutation-site: job-not-rerun
   const holds = recorded !== undefined && !isOvertaken(recorded) && changed(recorded).length === 0;
   const live = jobOf(scope, task.id);
   const pods = podsOf(scope, task.id);

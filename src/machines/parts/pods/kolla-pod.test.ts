@@ -64,6 +64,7 @@ describe('a Pod in Kolla mode', () => {
     expect(second).not.toHaveProperty('securityContext');
   });
 
+  // detects-mutation: kolla-without-config-strategy
   it('starts by kolla_start, which copies its configuration each time', () => {
     const [first] = pod().containers;
     expect(first).not.toHaveProperty('command');

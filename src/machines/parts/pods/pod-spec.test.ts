@@ -22,6 +22,7 @@ const pod = (more: Partial<Program> = {}) => directPod(scopeWith(), { ...program
 const [container] = pod().containers;
 
 describe('a Pod of our own', () => {
+  // detects-mutation: container-without-command
   it('runs a command of ours: the entry point of the image ends for want of its config.json', () => {
     expect(container).toMatchObject({ image: 'keystone:1', command: ['uwsgi', '--ini', '/etc/a/uwsgi.ini'] });
     expect(container).not.toHaveProperty('args');

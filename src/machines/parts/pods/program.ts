@@ -30,6 +30,7 @@ export function collectingSeldom(command: readonly string[]): readonly string[] 
 export function configMounts<Spec>(scope: Scope<Spec>, files: Readonly<Record<string, string>>): Mount[] {
   const secret = childName(scope, 'config');
   const all = Object.entries({ ...files, ...authorityPaths(scope) });
+  // mutation-site: tmp-not-writable
   return [...all.map(([at, file]): Mount => ({ at, secret, file })), { at: '/tmp', empty: true }];
 }
 

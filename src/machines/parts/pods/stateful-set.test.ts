@@ -12,6 +12,7 @@ describe('a StatefulSet', () => {
     expect(set.look(scope({ objects: [stored(set, {}, old)] })).is).toBe('progressing');
   });
 
+  // detects-mutation: observed-generation-ignored
   it.each([
     { what: 'nothing is said yet', status: {} },
     { what: 'the change is not seen yet', status: { ...current, observedGeneration: 1 } },
@@ -23,6 +24,7 @@ describe('a StatefulSet', () => {
     expect(found).toMatchObject({ is: 'progressing', settled: false });
   });
 
+  // detects-mutation: existing-object-not-updated
   it('is applied again where what is wanted has changed: image, replicas or configuration', () => {
     const objects = [stored(set, {}, current)];
     for (const spec of [{ image: 'image:2' }, { replicas: 2 }, { config: 'other' }]) {

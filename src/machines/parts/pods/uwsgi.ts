@@ -56,6 +56,7 @@ export function uwsgiProgram<Spec>(
     ],
     ports: portsOf(secured, port),
     requests: shareOfApi(scope),
+    // mutation-site: api-without-probes
     ...probes,
     ...(asks ? asksDatabase(probes) : {}),
     mounts: [
