@@ -1,5 +1,6 @@
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { atATime } from './test/api-server/setup.ts';
+import { byTier } from './test/support/tier.ts';
 
 type ProjectOptions = NonNullable<TestProjectInlineConfiguration['test']>;
 
@@ -66,7 +67,22 @@ const ui: ProjectOptions[] = [
 ];
 
 /** `npm run test:e2e`: real Pods on this host. Needs root. */
-const e2e: ProjectOptions[] = [];
+const e2e: ProjectOptions[] = [
+  {
+    name: 'e2e:node',
+    include: [byTier({ gate: 'test/e2e/smoke/*.test.ts', nightly: 'test/e2e/**/*.test.ts' })],
+    exclude: ['test/e2e/schema-compatibility'],
+    globalSetup: ['test/e2e/support/global-setup.ts'],
+    setupFiles: ['test/e2e/support/file-setup.ts'],
+    fileParallelism: false,
+    ...timeout(30),
+  },
+  {
+    name: 'e2e:schema-compatibility',
+    include: byTier({ gate: [], nightly: ['test/e2e/schema-compatibility/*.test.ts'] }),
+    ...timeout(30),
+  },
+];
 
 /** `npm run test:mutation`: checks that the other tests detect known bugs. */
 const mutation: ProjectOptions[] = [{ name: 'mutation', include: ['test/**/*.mutation.test.ts'], ...timeout(30) }];

@@ -4,15 +4,18 @@
  */
 import { parseArgs } from 'node:util';
 import { condition, installOperator, makeNamespace } from '../test/e2e/support/cloud.ts';
-import { kubectl } from '../test/e2e/support/kubectl.ts';
-import { startNode } from '../test/e2e/support/setup.ts';
+import { cluster, kubectl } from '../test/e2e/support/kubectl.ts';
+import { memory } from '../test/e2e/support/losses.ts';
+import { buildOperatorImage, startNode, stopNode } from '../test/e2e/support/node.ts';
 import { cloud, controlPlane, name, timeTable } from '../test/e2e/support/whole-cloud.ts';
+import { shareOf, tellShare } from '../test/support/share.ts';
 
 const { values } = parseArgs({
   options: { of: { type: 'string', default: '.' }, release: { type: 'string', default: '2025.1' } },
 });
 
-const stop = startNode(values.of, [values.release]);
+buildOperatorImage(values.of);
+startNode([values.release]);
 try {
   await installOperator(values.of);
   await makeNamespace(cloud);
@@ -28,6 +31,9 @@ try {
   await condition(cloud, controlPlane, 'Ready', 600);
   console.log(`the whole cloud is Ready after ${((Date.now() - begun) / 1000).toFixed(1)} s`);
   console.log(await timeTable(begun));
+  console.log(tellShare(shareOf(cluster().auditLog, cloud, name)));
+  for (const { container, requestMiB, usedMiB } of await memory(cloud))
+    console.log(`${container}: ${usedMiB} MiB resident, ${requestMiB} MiB requested`);
 } finally {
-  stop();
+  stopNode();
 }

@@ -1,22 +1,15 @@
 import { execFileSync } from 'node:child_process';
-import { condition, ensureOperator, makeNamespace } from '../support/cloud.ts';
+import { deployControlPlane } from '../support/control-plane.ts';
 import { cluster, kubectl, list } from '../support/kubectl.ts';
 import { makeImage } from '../support/life.ts';
 import { startRequests } from '../support/requests.ts';
-import { applyControlPlane, cloud, controlPlane, name } from '../support/whole-cloud.ts';
+import { cloud, name } from '../support/whole-cloud.ts';
 
 /** Operator, cloud, an image in it, and requests that go on. What is there already stays. */
 export async function bringUp(spec?: object, trusted?: { readonly authority: string }): Promise<void> {
-  await ensureOperator();
-  await makeNamespace(cloud);
-  await applyControlPlane(spec);
-  await condition(cloud, controlPlane, 'Ready', 420);
+  await deployControlPlane(spec);
   await makeImage();
   await startRequests(cloud, `${name}-keystone`, trusted);
-}
-
-export function patch(spec: object): Promise<string> {
-  return kubectl(['patch', '-n', cloud, controlPlane, '--type=merge', '-p', JSON.stringify({ spec })]);
 }
 
 /** Writes an annotation of the operator on a service of the cloud; a value that ends in `-` takes it away. */

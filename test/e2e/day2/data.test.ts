@@ -1,24 +1,20 @@
 import { createHash } from 'node:crypto';
-import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { begun, children, condition, secret } from '../support/cloud.ts';
 import { plugin } from '../../support/plugin.ts';
-import { dump } from '../support/dump.ts';
+import { useFixture } from '../support/fixture.ts';
 import { cluster, get, kubectl, list, until, within } from '../support/kubectl.ts';
 import { changed, readyAgain, sql, standing } from '../support/life.ts';
 import { answering, stopRequests } from '../support/requests.ts';
 import { applyControlPlane, cloud, controlPlane, lines, name } from '../support/whole-cloud.ts';
-import { annotate, bringUp, patch } from './cloud.ts';
+import { patch } from '../support/control-plane.ts';
+import { annotate, bringUp } from './cloud.ts';
 
 const withDatabase = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 
-/** One story: each test begins where the one before it ended. */
+const fixture = useFixture([cloud], bringUp);
+
 describe('Data of a whole cloud', () => {
-  beforeAll(() => bringUp());
-
-  beforeEach(({ onTestFailed }) => {
-    onTestFailed(async () => console.log(await dump([cloud])), 120_000);
-  });
-
   it('stops at a replaced volume of MariaDB, and is the same cloud when the dump is put back', async () => {
     const before = await standing();
     const saved = await plugin(cluster().kubeconfig, 'backup', '-n', cloud);
@@ -75,6 +71,7 @@ describe('Data of a whole cloud', () => {
   });
 
   it('forgets Glance alone when only Glance has deletionPolicy Delete', async () => {
+    fixture.discard();
     await stopRequests(cloud);
     const endpoints = await endpointsOf();
     await patch({ glance: { deletionPolicy: 'Delete' } });
@@ -99,7 +96,8 @@ describe('Data of a whole cloud', () => {
   });
 
   it('leaves nothing when it is deleted with deletionPolicy Delete', async () => {
-    await patch({ deletionPolicy: 'Delete', glance: { deletionPolicy: null } });
+    fixture.discard();
+    await patch({ deletionPolicy: 'Delete' });
     await until('Nova to be told', 30, async () => {
       const spec = (await get(cloud, 'nova', `${name}-nova`))?.['spec'] as { deletionPolicy: string };
       return spec.deletionPolicy === 'Delete';

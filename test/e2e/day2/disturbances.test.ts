@@ -1,6 +1,6 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
 import { condition, crash, leader, secret } from '../support/cloud.ts';
-import { dump } from '../support/dump.ts';
+import { useFixture } from '../support/fixture.ts';
 import { kubectl, list, until } from '../support/kubectl.ts';
 import {
   crashPod,
@@ -16,7 +16,8 @@ import {
 } from '../support/life.ts';
 import { asked, type Asked } from '../support/requests.ts';
 import { again, cloud, name } from '../support/whole-cloud.ts';
-import { annotate, bringUp, patch, tagImages, uids } from './cloud.ts';
+import { patch } from '../support/control-plane.ts';
+import { annotate, bringUp, tagImages, uids } from './cloud.ts';
 
 const images = ['glance', 'image bytes'] as const;
 /** The services with a database, and whose requests may fail while theirs is out. */
@@ -28,14 +29,9 @@ const apis: Readonly<Record<string, readonly Asked[]>> = {
   nova: ['nova'],
 };
 
-/** One cloud under requests that go on; each test ends with all of it Ready, and the next begins there. */
+const fixture = useFixture([cloud], bringUp);
+
 describe('Life of a whole cloud', () => {
-  beforeAll(() => bringUp());
-
-  beforeEach(({ onTestFailed }) => {
-    onTestFailed(async () => console.log(await dump([cloud])), 120_000);
-  });
-
   afterAll(() => console.log(table()));
 
   const each = Object.entries({ ...workloads.daemons, ...workloads.apis, ...workloads.stores });
@@ -178,6 +174,7 @@ describe('Life of a whole cloud', () => {
   );
 
   it('runs no Job again because Jobs were deleted', async () => {
+    fixture.discard();
     await kubectl(['delete', 'jobs', '-n', cloud, '--all']);
     await disturb({
       what: 'Jobs deleted',
@@ -195,7 +192,7 @@ function rotations(): (Disturbance & { onLeader?: boolean })[] {
       change: () => rotate(service, service, 'db-password', `${service}-db-password`),
       reruns: [`${service}-db-create`],
       mayFail,
-      onLeader: service === 'keystone' || service === 'nova',
+      onLeader: ['keystone', 'glance', 'nova'].includes(service),
     },
     ...(service === 'keystone'
       ? []

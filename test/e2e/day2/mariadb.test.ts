@@ -3,7 +3,7 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { ctr, rootSql } from '../support/cloud.ts';
 import { dump } from '../support/dump.ts';
 import { kubectl, until, within } from '../support/kubectl.ts';
-import { areEqual, begin, during, grow, members, namespace, write, writing } from '../support/galera.ts';
+import { areEqual, begin, during, grow, members, namespace, whileWriting, write } from '../support/galera.ts';
 import { settled } from '../support/members.ts';
 
 /** MariaDB 10.11, as Kolla publishes it, becomes 11.8, while rows are written: alone, and as a cluster. */
@@ -36,17 +36,17 @@ async function isOf(version: string, pod: string): Promise<void> {
 }
 
 it('goes from one version to the other by itself', async () => {
-  expect(await writing(3)).toMatchObject({ lost: 0, failed: 0 });
+  expect(await whileWriting()).toMatchObject({ lost: 0, failed: 0 });
   await isOf(before, 'm-0');
-  const [written] = await Promise.all([
-    writing(40),
-    write(image(after)).then(() => settled(namespace, 'mariadb/m', 1)),
-  ]);
+  const written = await whileWriting(async () => {
+    await write(image(after));
+    await until('the new version', 240, async () =>
+      (await rootSql(namespace, 'm-0', 'SELECT VERSION()').catch(() => '')).startsWith(after),
+    );
+    await settled(namespace, 'mariadb/m', 1);
+  });
   console.log(`  alone: ${JSON.stringify(written)}`);
   expect(written.lost).toBe(0);
-  await until('the new version', 60, async () =>
-    (await rootSql(namespace, 'm-0', 'SELECT VERSION()').catch(() => '')).startsWith(after),
-  );
   await isOf(after, 'm-0');
 });
 

@@ -4,7 +4,8 @@ import { dump } from '../support/dump.ts';
 import { get, list, until } from '../support/kubectl.ts';
 import { disturb } from '../support/life.ts';
 import { cloud, lines, name, verified, verify } from '../support/whole-cloud.ts';
-import { bringUp, patch } from './cloud.ts';
+import { patch } from '../support/control-plane.ts';
+import { bringUp } from './cloud.ts';
 
 /**
  * A cloud that is used goes from release to release; on the first step it turns back once. `RELEASES=2025.1,2025.2,2026.1,2026.2` is the

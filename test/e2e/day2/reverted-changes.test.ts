@@ -1,35 +1,33 @@
 import { randomUUID } from 'node:crypto';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../../src/kube/object.ts';
 import { condition, installOperator, makeNamespace, rootSql, tagImage, untagImage } from '../support/cloud.ts';
-import { dump } from '../support/dump.ts';
-import { apply, get, kubectl, list, until, within } from '../support/kubectl.ts';
+import { useFixture } from '../support/fixture.ts';
+import { apply, get, kubectl, list, until } from '../support/kubectl.ts';
 import { ask, keystoneImage, token } from '../support/openstack.ts';
 
 const cloud = 'taken-back';
 const keystone = 'keystone/keystone';
 const [first, second] = ['the-first-password', 'the-second-password'];
 
-/** One story on one real node: what a person wishes and takes back before it has come about. */
-describe('A cloud whose user thinks better of it', () => {
-  beforeEach(({ onTestFailed }) => {
-    onTestFailed(async () => console.log(await dump([cloud])), 120_000);
+useFixture([cloud], async () => {
+  await installOperator();
+  await makeNamespace(cloud);
+  await give(first);
+  const apiVersion = 'openstack.k8s.io/v1alpha1';
+  const database = { secretName: 'mine' };
+  await kubectl(['apply', '-n', cloud, '-f', 'samples/mariadb.yaml', '-f', 'samples/memcached.yaml']);
+  await apply({
+    apiVersion,
+    kind: 'Keystone',
+    metadata: { name: 'keystone', namespace: cloud },
+    spec: { database },
   });
+  await condition(cloud, keystone, 'Ready');
+});
 
+describe('A change that is reverted before it completes', () => {
   it('comes up with the database password that its user gives', async () => {
-    await installOperator();
-    await makeNamespace(cloud);
-    await give(first);
-    const apiVersion = 'openstack.k8s.io/v1alpha1';
-    const database = { secretName: 'mine' };
-    await kubectl(['apply', '-n', cloud, '-f', 'samples/mariadb.yaml', '-f', 'samples/memcached.yaml']);
-    await apply({
-      apiVersion,
-      kind: 'Keystone',
-      metadata: { name: 'keystone', namespace: cloud },
-      spec: { database },
-    });
-    await condition(cloud, keystone, 'Ready');
     expect([await isLetIn(first), await isLetIn(second)]).toEqual([true, false]);
   });
 
@@ -82,7 +80,6 @@ describe('A cloud whose user thinks better of it', () => {
     expect([await isLetIn(first), await isLetIn(second)]).toEqual([true, false]);
     expect([before, between]).not.toContain(await createJob());
     expect(await token(cloud)).toMatch(/^gAAAA/);
-    await kubectl(['delete', 'namespace', cloud, within(120)]);
   });
 });
 

@@ -12,7 +12,8 @@ import { disturb, readyAgain, table, type Disturbance } from '../support/life.ts
 import { asked } from '../support/requests.ts';
 import { cloud, name, verified, verify } from '../support/whole-cloud.ts';
 import { captured } from './capture.ts';
-import { bringUp, patch } from './cloud.ts';
+import { patch } from '../support/control-plane.ts';
+import { bringUp } from './cloud.ts';
 import { expected, tried } from './ports.ts';
 
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];

@@ -18,6 +18,8 @@ const onNodes = ['ovn-ovs', 'ovn-controller', 'neutron-metadata-agent', 'nova-co
 describe('A cloud with a real hypervisor', () => {
   let gatewayAuthority: string;
   beforeAll(() => {
+    execFileSync('bash', ['cluster/images/build.sh', '--guest'], { stdio: 'inherit' });
+    execFileSync('bash', ['cluster/images/load.sh'], { stdio: 'inherit' });
     gatewayAuthority = execFileSync('bash', ['cluster/gateway.sh', domain], { encoding: 'utf8' }).trim();
   });
   beforeEach(({ onTestFailed }) => {

@@ -5,6 +5,7 @@ import { expect } from 'vitest';
 import { condition, installOperator, makeNamespace } from '../support/cloud.ts';
 import { kubectl, until, within } from '../support/kubectl.ts';
 import { changed, kept, makeImage, readyAgain, sql, standing } from '../support/life.ts';
+import { keepsNode } from '../support/node.ts';
 import {
   asked,
   written,
@@ -65,7 +66,7 @@ export async function ask(patience: number): Promise<void> {
 export async function takeDown(): Promise<void> {
   console.log(rows.join('\n'));
   await stopRequests(cloud);
-  if (process.env['KEEP_NODE'] !== undefined) return;
+  if (keepsNode) return;
   await kubectl(['uncordon', 'node1']);
   await kubectl(['delete', 'namespace', cloud, within(180)]);
 }

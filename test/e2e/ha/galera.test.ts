@@ -1,18 +1,27 @@
 import { execFileSync } from 'node:child_process';
-import { afterAll, beforeAll, it } from 'vitest';
-import { cluster, kubectl, until, within } from '../support/kubectl.ts';
-import { areEqual, begin, during, grow, killServers, members, namespace, writing } from '../support/galera.ts';
+import { expect, it } from 'vitest';
+import { condition, rootSql } from '../support/cloud.ts';
+import { useFixture } from '../support/fixture.ts';
+import { apply, cluster, kubectl, until } from '../support/kubectl.ts';
+import {
+  areEqual,
+  begin,
+  during,
+  findWriter,
+  grow,
+  killServers,
+  members,
+  namespace,
+  whileWriting,
+} from '../support/galera.ts';
 import { settled } from '../support/members.ts';
 import { startPlugin } from '../../support/plugin.ts';
 
-/** What is too long for `test:node`. */
-
-beforeAll(async () => {
+useFixture([namespace], async () => {
   await begin();
-  await writing(2);
+  await whileWriting();
   await grow();
 });
-afterAll(() => kubectl(['delete', 'namespace', namespace, within(120)]));
 
 it('says who is cut off, that there is no majority, and for whom it waits; and comes back by itself', async () => {
   const address = await kubectl(['get', 'pod', '-n', namespace, 'm-0', '-o', 'jsonpath={.status.podIP}']);
@@ -53,6 +62,24 @@ it('says who gets a copy', async () => {
 
 it('has every row that was answered after all servers were killed at once, ten times', async () => {
   for (let time = 1; time <= 10; time++) await during(() => killServers(...members));
+});
+
+it('rebuilds a member that has lost its volume without a failed write', async () => {
+  const { failed } = await during(async () => {
+    await kubectl(['delete', '-n', namespace, 'pvc/data-m-2', '--wait=false']);
+    await kubectl(['delete', '-n', namespace, 'pod/m-2']);
+  });
+  expect(failed).toBe(0);
+});
+
+it('completes the initial schema when the writer is killed during db-sync', async () => {
+  const apiVersion = 'openstack.k8s.io/v1alpha1';
+  await apply({ apiVersion, kind: 'Memcached', metadata: { name: 'memcached', namespace } });
+  await apply({ apiVersion, kind: 'Keystone', metadata: { name: 'k', namespace }, spec: { mariadbRef: 'm' } });
+  const tables = "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'k__keystone'";
+  await until('half of the tables', 120, async () => Number(await rootSql(namespace, 'm-1', tables)) > 20, 50);
+  await killServers(await findWriter());
+  await condition(namespace, 'keystone/k', 'Ready', 180);
 });
 
 async function says(sentence: RegExp): Promise<void> {

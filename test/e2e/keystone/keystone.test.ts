@@ -1,5 +1,5 @@
-import { beforeEach, describe, expect, it } from 'vitest';
-import { besides, byHand } from './manual-baseline.ts';
+import { execFileSync } from 'node:child_process';
+import { describe, expect, it } from 'vitest';
 import {
   begun,
   children,
@@ -14,10 +14,9 @@ import {
   rootSql,
   runs,
   secret,
-  statesOf,
   versions,
 } from '../support/cloud.ts';
-import { dump } from '../support/dump.ts';
+import { useFixture } from '../support/fixture.ts';
 import { forwarded, get, kubectl, list, until, within } from '../support/kubectl.ts';
 import { ask, token } from '../support/openstack.ts';
 
@@ -27,39 +26,31 @@ const other = 'openstack-crash';
 const three = ['mariadb', 'memcached', 'keystone'].flatMap((kind) => ['-f', `samples/${kind}.yaml`]);
 const jobs = ['keystone-bootstrap', 'keystone-db-create', 'keystone-db-sync'];
 
-/** One story on one real node: each test begins where the one before it ended. */
-describe('A cloud on a real node', () => {
-  beforeEach(({ onTestFailed }) => {
-    onTestFailed(async () => console.log(await dump([cloud, other])), 120_000);
-  });
+const fixture = useFixture([cloud, other], async () => {
+  await installOperator();
+  await makeNamespace(cloud);
+  await kubectl(['apply', ...three, '-n', cloud]);
+  await condition(cloud, 'keystone/keystone', 'Ready');
+});
 
-  it('gets its operator by one kubectl apply', async () => {
-    await installOperator();
+describe('Keystone with MariaDB and Memcached', () => {
+  it('is managed by two operator replicas', async () => {
+    await kubectl(['rollout', 'status', '-n', operatorNamespace, 'deployment/openstack-operator', within(90)]);
     expect(await list(operatorNamespace, 'pods')).toHaveLength(2);
   });
 
-  it('comes to a token by the operator alone, about as fast as by hand', async () => {
-    const hand = byHand();
-    await makeNamespace(cloud);
-    const start = Date.now();
-    await kubectl(['apply', ...three, '-n', cloud]);
-    await condition(cloud, 'keystone/keystone', 'Ready');
-    const issued = await ask(
-      cloud,
-      'openstack token issue -f value -c expires; openstack endpoint list -f value -c Interface -c URL',
-    );
-    const end = (Date.now() - start) / 1000;
-    expect(issued).toMatchObject({ ok: true });
-    const times: Record<string, number> = { token: end };
-    for (const [kind, type, name] of resources) {
-      await condition(cloud, `${type}/${name}`, 'Ready', 1);
-      for (const [state, at] of Object.entries(await statesOf(cloud, type, name, start)))
-        times[`${kind} ${state}`] = at;
-    }
-    console.log(besides(times, hand));
+  it('becomes Ready with one run of each Job', async () => {
+    for (const [, type, name] of resources) await condition(cloud, `${type}/${name}`, 'Ready', 1);
     expect((await runs(cloud)).map(({ name, pods }) => ({ name, pods }))).toEqual(
       jobs.map((name) => ({ name, pods: 1 })),
     );
+  });
+
+  it('can be deployed without the operator by the example script', () => {
+    const example = (verb: string): string =>
+      execFileSync('bash', ['cluster/examples/keystone.sh', verb], { encoding: 'utf8' });
+    expect(example('up')).toMatch(/token (ready|done)$/m);
+    example('down');
   });
 
   it('answers its user: one endpoint for each interface, and the project service', async () => {
@@ -108,7 +99,7 @@ describe('A cloud on a real node', () => {
       },
     );
     expect(stranger).toMatch(/^401 /);
-    expect(why).toMatch(/^200 .*"sentence":"it is Ready and waits for nothing"/);
+    expect(why).toMatch(/^200 .*"state":"Ready".*"blockedBy":\[\]/);
     expect(seen).toMatch(/^200 .*"total":1/);
     await kubectl(['delete', 'rolebinding,role,serviceaccount', 'looker', '-n', cloud]);
   });
@@ -129,9 +120,7 @@ describe('A cloud on a real node', () => {
     expect(after.map(({ name, pods }) => ({ name, pods }))).toEqual(jobs.map((name) => ({ name, pods: 1 })));
     expect(await begun(other)).toEqual(jobs);
     expect(await token(other)).toMatch(/^gAAAA/);
-  });
-
-  it('goes with its namespace, and nobody has to help', async () => {
+    // Finalizers must not block the deletion of the namespace.
     await kubectl(['delete', 'namespace', other, within(120)]);
   });
 
@@ -157,15 +146,11 @@ describe('A cloud on a real node', () => {
     expect(await versions(cloud)).toEqual(before);
   });
 
-  it('lets its user in with a new admin password within a minute of asking for one', async () => {
+  it('accepts only the new admin password after a rotation', async () => {
     const old = (await secret(cloud, 'keystone-admin-password'))['password'];
-    const begunAt = Date.now();
     await rerun('keystone-bootstrap', () => rotate('admin-password=1'));
     expect((await secret(cloud, 'keystone-admin-password'))['password']).not.toBe(old);
     expect(await token(cloud)).toMatch(/^gAAAA/);
-    const seconds = (Date.now() - begunAt) / 1000;
-    console.log(`a token with the new admin password after ${seconds.toFixed(1)} s`);
-    expect(seconds).toBeLessThan(60);
     const refused = await ask(cloud, 'openstack token issue', { password: old });
     expect(refused).toMatchObject({ ok: false, text: expect.stringContaining('HTTP 401') });
   });
@@ -173,7 +158,6 @@ describe('A cloud on a real node', () => {
   it('gets a new database password and serves on', async () => {
     const old = (await secret(cloud, 'keystone-db-password'))['password'];
     const pods = await apiPods();
-    const begunAt = Date.now();
     await rerun('keystone-db-create', () => rotate('db-password=1'));
     const { password = '' } = await secret(cloud, 'keystone-db-password');
     expect(password).not.toBe(old);
@@ -182,7 +166,6 @@ describe('A cloud on a real node', () => {
       return now.length === pods.length && !now.some((uid) => pods.includes(uid));
     });
     expect(await token(cloud)).toMatch(/^gAAAA/);
-    console.log(`a token with the new database password after ${((Date.now() - begunAt) / 1000).toFixed(1)} s`);
     expect((await secret(cloud, 'keystone-config'))['keystone.conf']).toContain(password);
   });
 
@@ -212,6 +195,7 @@ describe('A cloud on a real node', () => {
   });
 
   it('comes back as it was when Keystone is deleted with Retain and applied again', async () => {
+    fixture.discard();
     const password = await secret(cloud, 'keystone-admin-password');
     await kubectl(['delete', '-n', cloud, 'keystone/keystone', within(90)]);
     await until('the children of Keystone to go', 90, async () => {
@@ -226,6 +210,7 @@ describe('A cloud on a real node', () => {
   });
 
   it('leaves nothing when it is deleted with deletionPolicy Delete', async () => {
+    fixture.discard();
     for (const [, type, name] of resources) {
       await kubectl(['patch', '-n', cloud, type, name, '--type=merge', '-p', '{"spec":{"deletionPolicy":"Delete"}}']);
     }

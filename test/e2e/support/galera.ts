@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs';
-import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { installOperator, makeNamespace, rootSql } from './cloud.ts';
-import { apply, kubectl } from './kubectl.ts';
+import { apply, kubectl, until } from './kubectl.ts';
 import { clientPod, run, settled } from './members.ts';
 
 /** A Galera cluster, `m`, on one node. */
@@ -34,18 +33,62 @@ export async function grow(spec: object = {}): Promise<void> {
   await settled(namespace, 'mariadb/m', 3);
 }
 
-/** Does it while rows are written, and looks at each member afterwards. */
-export async function during(disturb: () => Promise<unknown>): Promise<Written> {
-  const [written] = await Promise.all([writing(25), pause(4000).then(disturb)]);
+/** Injects a fault into the cluster under write load. Asserts that no acknowledged row is lost and that all members agree. */
+export async function during(injectFault: () => Promise<unknown>): Promise<Written> {
+  const written = await whileWriting(async () => {
+    await injectFault();
+    // The Pod status lags behind a killed server, so query the members first.
+    await until('all members to be synced', 240, areSynced, 1000);
+    await settled(namespace, 'mariadb/m', 3);
+  });
   console.log(`  ${expect.getState().currentTestName}: ${JSON.stringify(written)}`);
   expect(written.lost).toBe(0);
-  await settled(namespace, 'mariadb/m', 3);
   await areEqual();
   return written;
 }
 
-export function writing(seconds: number): Promise<Written> {
-  return run(namespace, readFileSync(new URL('writes.py', import.meta.url), 'utf8'), String(seconds));
+/** Runs `action` under write load. Rows must be acknowledged both before and after it; otherwise this function throws. */
+export async function whileWriting(action: () => Promise<unknown> = () => Promise.resolve()): Promise<Written> {
+  await inClient('rm -f /tmp/stop; : >/tmp/acknowledged');
+  const writer = run<Written>(namespace, readFileSync(new URL('writes.py', import.meta.url), 'utf8'));
+  const actions = async (): Promise<void> => {
+    try {
+      await waitForMoreRows();
+      await action();
+      await waitForMoreRows();
+    } finally {
+      await inClient(': >/tmp/stop');
+    }
+  };
+  const [written] = await Promise.all([writer, actions()]);
+  return written;
+}
+
+async function waitForMoreRows(): Promise<void> {
+  const count = async (): Promise<number> => Number(await inClient('stat -c %s /tmp/acknowledged'));
+  const goal = (await count()) + 500;
+  await until('500 more acknowledged rows', 60, async () => (await count()) >= goal, 500);
+}
+
+function inClient(script: string): Promise<string> {
+  return kubectl(['exec', '-n', namespace, 'client', '--', 'sh', '-c', script]);
+}
+
+async function areSynced(): Promise<boolean> {
+  const query = "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_local_state_comment')";
+  const states = await Promise.all(members.map((pod) => rootSql(namespace, pod, query).catch(() => '')));
+  return states.every((state) => state.includes('\tSynced\n') && state.includes('\t3\n'));
+}
+
+/** Returns the name of the Pod that receives the connections of clients. */
+export function findWriter(): Promise<string> {
+  return run(
+    namespace,
+    `import json, os, pymysql
+cursor = pymysql.connect(host=os.environ['DATABASE'], user='root', password=os.environ['PASSWORD']).cursor()
+cursor.execute('SELECT @@hostname')
+print(json.dumps(cursor.fetchone()[0]))`,
+  );
 }
 
 /** As when they crash: their Pods stay. */
@@ -54,7 +97,8 @@ export function killServers(...pods: readonly string[]): Promise<unknown> {
 }
 
 export async function areEqual(): Promise<void> {
-  const sum = 'SELECT COUNT(*), SUM(CRC32(CONCAT(id, worker, number))) FROM written.rows';
+  // A member may still be applying the last rows. wsrep_sync_wait makes the query wait for them.
+  const sum = 'SET wsrep_sync_wait = 1; SELECT COUNT(*), SUM(CRC32(CONCAT(id, worker, number))) FROM written.rows';
   const sums = await Promise.all(members.map((pod) => rootSql(namespace, pod, sum)));
   expect(new Set(sums).size, sums.join('')).toBe(1);
 }

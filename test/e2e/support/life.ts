@@ -118,7 +118,8 @@ SELECT uuid, host FROM ${name}_nova__nova.compute_nodes WHERE deleted = 0 ORDER 
 
 /** Makes an image of a MiB, unless there is one. */
 export async function makeImage(): Promise<void> {
-  if ((await sql(`SELECT id FROM ${name}_glance__glance.images WHERE status = 'active'`)) !== '') return;
+  if ((await sql(`SELECT id FROM ${name}_glance__glance.images WHERE status = 'active' AND name = 'picture'`)) !== '')
+    return;
   await lines(
     `cd /tmp; head -c 1048576 /dev/urandom >picture
      openstack image create --disk-format raw --container-format bare --file picture picture -f value -c status`,

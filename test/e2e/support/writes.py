@@ -1,9 +1,12 @@
-"""Writes rows by four connections at once for so many seconds, as OpenStack's services do: each through the name of the
-database, each in a transaction. Prints how many were answered, which of those are not there, and the longest silence."""
-import json, os, sys, threading, time
+"""Inserts rows over four connections through the database Service, one transaction per row, until /tmp/stop exists.
+
+Appends one byte to /tmp/acknowledged for each committed row. At the end, prints JSON with the number of acknowledged
+rows, the number of those that are missing, the number of errors, and the longest pause between commits in seconds.
+"""
+import json, os, threading, time
 import pymysql
 
-end = time.monotonic() + float(sys.argv[1])
+progress = open('/tmp/acknowledged', 'ab', buffering=0)
 answered, errors, silences = [], [], []
 
 
@@ -22,7 +25,7 @@ def made(attempts=100):
 
 def write(worker):
     connection, last, number = None, time.monotonic(), time.time_ns()
-    while time.monotonic() < end:
+    while not os.path.exists('/tmp/stop'):
         number += 1
         try:
             connection = connection or connect()
@@ -30,6 +33,7 @@ def write(worker):
                 cursor.execute('INSERT INTO written.rows (worker, number) VALUES (%s, %s)', (worker, number))
             connection.commit()
             answered.append((worker, number))
+            progress.write(b'.')
             now = time.monotonic()
             silences.append(now - last)
             last = now
@@ -37,7 +41,7 @@ def write(worker):
             errors.append(str(error))
             connection = None
             time.sleep(0.2)
-        time.sleep(0.005)
+        time.sleep(0.02)
     silences.append(time.monotonic() - last)
 
 

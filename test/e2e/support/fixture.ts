@@ -1,0 +1,44 @@
+import { beforeEach } from 'vitest';
+import { dump } from './dump.ts';
+import { startNode } from './node.ts';
+import { all } from './tried.ts';
+
+export interface Fixture {
+  /** Marks the cluster as changed. The next test, if there is one, starts with a new cluster. */
+  readonly discard: () => void;
+}
+
+/**
+ * Shares an expensive deployment between the tests of a file. Call it once, at the top level of the file.
+ *
+ * `deploy` runs before the first test. After a failed test, the fixture prints the state of `namespaces`, replaces the
+ * cluster and runs `deploy` again, so one failure does not cause others. If `deploy` itself fails, all remaining tests
+ * fail immediately with its error.
+ */
+export function useFixture(namespaces: readonly string[], deploy: () => Promise<unknown>): Fixture {
+  let deployment: Promise<unknown> | undefined;
+  let isDeployed = false;
+  let isDiscarded = false;
+  const discard = (): void => {
+    isDiscarded = true;
+  };
+  const printState = async (): Promise<void> => console.log(await dump(namespaces));
+
+  beforeEach(async ({ onTestFailed }) => {
+    if (isDeployed && isDiscarded) {
+      startNode(all);
+      [deployment, isDeployed, isDiscarded] = [undefined, false, false];
+    }
+    deployment ??= deploy().catch(async (error: unknown) => {
+      await printState();
+      throw error;
+    });
+    await deployment;
+    isDeployed = true;
+    onTestFailed(async () => {
+      discard();
+      await printState();
+    }, 120_000);
+  });
+  return { discard };
+}
