@@ -1,0 +1,56 @@
+# shellcheck shell=bash
+# Shared by .ci/run and .ci/nightly: runs named steps, records their time and test counts, and prints a summary.
+# Logs are written to $CI_LOG_DIR, or to a temporary directory.
+set -uo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
+logs=${CI_LOG_DIR:-$(mktemp -d)}
+mkdir -p "$logs"
+: >"$logs/steps"
+export NO_COLOR=1 CI=${CI:-true}
+
+# count_tests LOG EXIT_CODE: prints "PASSED FAILED" from Vitest's summary.
+# A step without a summary counts as one test. A step that exits with an error has at least one failure.
+count_tests() {
+  local summary passed=0 failed=0
+  summary=$(grep -E '^ *Tests +[0-9]' "$1" | tail -n 1)
+  [[ $summary =~ ([0-9]+)\ passed ]] && passed=${BASH_REMATCH[1]}
+  [[ $summary =~ ([0-9]+)\ failed ]] && failed=${BASH_REMATCH[1]}
+  if [ "$2" != 0 ] && [ "$failed" = 0 ]; then failed=1; fi
+  if [ "$2" = 0 ] && [ -z "$summary" ]; then passed=1; fi
+  echo "$passed $failed"
+}
+
+# step NAME TIMEOUT_MINUTES COMMAND...: runs the command and returns its exit code. Steps can run concurrently.
+step() {
+  local name=$1 limit=$2 start=$SECONDS code report
+  shift 2
+  echo "$name" >>"$logs/steps"
+  # A step that is killed before it finishes counts as failed.
+  echo "0 1 0" >"$logs/$name.result"
+  timeout --kill-after=30 "${limit}m" "$@" >"$logs/$name.log" 2>&1 </dev/null
+  code=$?
+  echo "$(count_tests "$logs/$name.log" $code) $((SECONDS - start))" >"$logs/$name.result"
+  case $code in
+    0) report="passed in $((SECONDS - start)) s"$'\n'$(tail -n 6 "$logs/$name.log") ;;
+    124) report="FAILED: timed out after $limit minutes"$'\n'$(tail -n 200 "$logs/$name.log") ;;
+    *) report="FAILED with exit code $code"$'\n'$(tail -n 200 "$logs/$name.log") ;;
+  esac
+  echo "=== $name $report"
+  return $code
+}
+
+# finish: prints the time and the counts of each step, then "N passed, N failed". Exits with 0 only if all steps passed.
+finish() {
+  local name passed failed seconds total_passed=0 total_failed=0
+  printf '\n%-24s %8s %8s %8s\n' STEP SECONDS PASSED FAILED
+  while read -r name; do
+    read -r passed failed seconds <"$logs/$name.result"
+    printf '%-24s %8s %8s %8s\n' "$name" "$seconds" "$passed" "$failed"
+    [ "$failed" = 0 ] || grep -E '^ *(FAIL|[A-Za-z]*[Ee]rror:)' "$logs/$name.log" | sort -u | head -n 8 | cut -c1-300
+    total_passed=$((total_passed + passed)) total_failed=$((total_failed + failed))
+  done <"$logs/steps"
+  printf '%-24s %8s\nLogs: %s\n' 'total (steps overlap)' $SECONDS "$logs"
+  echo "$total_passed passed, $total_failed failed"
+  [ "$total_failed" = 0 ] && [ "$total_passed" -gt 0 ]
+  exit
+}
