@@ -1,5 +1,4 @@
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
-import { atATime } from './test/api-server/setup.ts';
 import { byTier } from './test/support/tier.ts';
 
 type ProjectOptions = NonNullable<TestProjectInlineConfiguration['test']>;
@@ -8,6 +7,12 @@ const minutes = (count: number): number => count * 60_000;
 
 /** Tests wait on conditions. A timeout only stops a test whose condition never becomes true. */
 const timeout = (count: number): ProjectOptions => ({ testTimeout: minutes(count), hookTimeout: minutes(count) });
+
+/** Selects the test files in a folder under `test/`. The gate omits the files named in `nightlyOnly`. */
+const testFiles = (folder: string, { nightlyOnly }: { nightlyOnly: readonly string[] }): ProjectOptions => ({
+  include: [`test/${folder}/**/*.test.ts`],
+  exclude: byTier({ gate: nightlyOnly.map((name) => `test/${folder}/${name}.test.ts`), nightly: [] }),
+});
 
 /** `npm test`: needs only Node. */
 const unit: ProjectOptions[] = [
@@ -35,30 +40,38 @@ const sim: ProjectOptions[] = [
 /** `npm run test:integration`: a real kube-apiserver, kubectl, Helm, MariaDB and OpenStack's libraries. */
 const integration: ProjectOptions[] = [
   {
-    name: 'integration:api-server',
-    include: ['test/api-server/**/*.test.ts'],
-    globalSetup: ['test/api-server/setup.ts'],
-    setupFiles: ['test/api-server/cluster.ts'],
-    maxWorkers: atATime,
-    ...timeout(15),
-  },
-  {
     name: 'integration:config-escaping',
-    include: ['test/config-escaping/**/*.test.ts'],
+    // These files need a Python environment with all OpenStack services for each release.
+    ...testFiles('config-escaping', { nightlyOnly: ['clouds-yaml', 'options', 'releases'] }),
     globalSetup: ['test/config-escaping/setup.ts'],
-    fileParallelism: false,
     ...timeout(15),
   },
   {
     name: 'integration:kubectl',
-    include: ['test/kubectl/**/*.test.ts'],
-    maxConcurrency: 4,
-    fileParallelism: false,
+    ...testFiles('kubectl', { nightlyOnly: ['drain'] }),
+    maxConcurrency: 2,
     ...timeout(15),
   },
-  { name: 'integration:helm-chart', include: ['test/helm-chart/**/*.test.ts'], ...timeout(15) },
-  { name: 'integration:manifest-scans', include: ['test/manifest-scans/**/*.test.ts'], ...timeout(15) },
+  // The gate checks that the chart renders the same objects as kustomize, which the api-server project installs.
+  { name: 'integration:helm-chart', ...testFiles('helm-chart', { nightlyOnly: ['release'] }), ...timeout(15) },
+  {
+    name: 'integration:manifest-scans',
+    // These files need the Python environment with checkov.
+    ...testFiles('manifest-scans', { nightlyOnly: ['health', 'scan'] }),
+    ...timeout(15),
+  },
   { name: 'integration:operator-upgrade', include: ['test/operator-upgrade/**/*.test.ts'], ...timeout(15) },
+  // This project is last because its clusters keep running until Vitest exits.
+  {
+    name: 'integration:api-server',
+    // These files wait for real back-off timers and leases, store 120 MB of Secrets, or restore etcd.
+    ...testFiles('api-server', { nightlyOnly: ['bounds', 'let-in', 'mutation', 'rewind', 'told'] }),
+    globalSetup: ['test/api-server/setup.ts'],
+    setupFiles: ['test/api-server/cluster.ts'],
+    // Each worker starts a cluster.
+    maxWorkers: 2,
+    ...timeout(15),
+  },
 ];
 
 /** `npm run test:ui`: the web UI in Chromium. */

@@ -1,4 +1,4 @@
 import { additionScenarios } from '../scenarios/addition-scenarios.ts';
-import { apiBench } from './api-bench.ts';
+import { apiBench, selection } from './api-bench.ts';
 
-additionScenarios('what others add on a real kube-apiserver', apiBench, { isReal: true });
+additionScenarios('what others add on a real kube-apiserver', apiBench, { isReal: true, selection });

@@ -1,13 +1,24 @@
 import { isApiError } from '../../src/kube/errors.ts';
 import { Builtin } from '../../src/kube/object.ts';
+import { kinds } from '../../src/machines/index.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/config.ts';
+import { paceMs } from '../../src/runtime/loop/pace.ts';
 import { systemClock as clock } from '../../src/runtime/system.ts';
 import type { Bench, Fault } from '../scenarios/bench.ts';
+import type { Selection } from '../scenarios/selection.ts';
+import { byTier } from '../support/tier.ts';
 import { kubectl } from './kubectl.ts';
 import { isWrite, OperatorProcess, place, requests } from './operator.ts';
 
 const seconds = (count: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, count * 1000));
+
+/** The sandbox runs all shared scenarios in every tier. A real API server runs all of them only in the nightly tier. */
+export const selection = byTier<Selection>({ gate: 'sample', nightly: 'all' });
+
+const kindsByResource = new Map(
+  [...Object.values(Builtin), ...kinds.map(({ type }) => type)].map(({ plural, kind }) => [plural, kind]),
+);
 
 let scenes = 0;
 
@@ -23,6 +34,14 @@ export async function apiBench(
       await client.mergePatch(Builtin.Pod, { namespace, name }, { metadata: { annotations } });
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
+    }
+  };
+  const until: Bench['until'] = async (what, namespace, holds, limit = 120) => {
+    const end = clock.monotonic() + limit * 1000;
+    while (!(await holds())) {
+      if (clock.monotonic() > end)
+        throw new Error(`${what}: not within ${limit} s\n${dump(namespace)}\n${operator.output}`);
+      await seconds(0.2);
     }
   };
   return {
@@ -52,15 +71,16 @@ export async function apiBench(
         }
       }
     },
-    until: async (what, namespace, holds, limit = 120) => {
-      const end = clock.monotonic() + limit * 1000;
-      while (!(await holds())) {
-        if (clock.monotonic() > end)
-          throw new Error(`${what}: not within ${limit} s\n${dump(namespace)}\n${operator.output}`);
-        await seconds(0.05);
-      }
-    },
+    until,
     rest: seconds,
+    settle: (namespace) =>
+      until('the operator is idle', namespace, async () => {
+        if (!(await operator.isIdle())) return false;
+        const before = writes(namespace).length;
+        // The operator defers some status updates by up to this interval.
+        await seconds(paceMs / 1000);
+        return (await operator.isIdle()) && writes(namespace).length === before;
+      }),
     fault: async (namespace, component, fault) => {
       const annotations = annotationsFor(component, fault);
       await client.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { annotations } });
@@ -70,10 +90,7 @@ export async function apiBench(
       const { items } = await client.list(Builtin.Pod, { namespace, labelSelector });
       await Promise.all(items.map(({ metadata: { name } }) => heal(namespace, name)));
     },
-    writes: async (namespace) =>
-      requests()
-        .filter((request) => request.namespace === namespace && isWrite(request))
-        .map(({ verb, resource, name }) => `${verb} ${resource}/${name}`),
+    writes: async (namespace) => writes(namespace),
     texts: async () => [operator.output, await (await fetch(`${operator.url}/metrics`)).text()],
     crash: async () => {
       await operator.kill();
@@ -94,6 +111,12 @@ export async function apiBench(
       await client.close();
     },
   };
+}
+
+function writes(namespace: string): string[] {
+  return requests()
+    .filter((request) => request.namespace === namespace && isWrite(request))
+    .map(({ verb, resource, name }) => `${verb} ${kindsByResource.get(resource) ?? resource}/${name}`);
 }
 
 /** Annotations of the namespace that the simulated nodes obey; null takes one away. */

@@ -1,4 +1,4 @@
 import { cloudScenarios } from '../scenarios/cloud-scenarios.ts';
-import { apiBench } from './api-bench.ts';
+import { apiBench, selection } from './api-bench.ts';
 
-cloudScenarios('whole clouds on a real kube-apiserver', apiBench);
+cloudScenarios('whole clouds on a real kube-apiserver', apiBench, selection);

@@ -1,4 +1,4 @@
 import { deletionScenarios } from '../scenarios/deletion-scenarios.ts';
-import { apiBench } from './api-bench.ts';
+import { apiBench, selection } from './api-bench.ts';
 
-deletionScenarios('deletion on a real kube-apiserver', apiBench, { isConcurrent: true });
+deletionScenarios('deletion on a real kube-apiserver', apiBench, { isConcurrent: true, selection });

@@ -100,7 +100,7 @@ describe('somebody who may write resources of ours, and nothing else', () => {
         const { status, reason } = conditionOf(await scene.need(kind, kind.toLowerCase()), 'Stalled') ?? {};
         return status === 'True' && reason === 'ImageNotAllowed';
       });
-    await bench.rest(2);
+    await scene.settle();
     expect(await podsBy(scene, strange)).toEqual([]);
   });
 });

@@ -107,7 +107,7 @@ async function isLetIn(scene: Scene): Promise<boolean> {
 
 let bench: Awaited<ReturnType<typeof apiBench>>;
 const left: object[] = [];
-beforeAll(async () => void (bench = await apiBench()), 120_000);
+beforeAll(async () => void (bench = await apiBench()));
 afterAll(async () => {
   deleteAll(...left);
   await bench.end();
@@ -116,7 +116,7 @@ afterAll(async () => {
 describe('a Pod that the cluster does not let in', () => {
   it.concurrent.each(Object.entries(disturbances))(
     'for %s is told by whoever waits for it, and comes when that ends',
-    async (what, { objects, says }) => {
+    async (_, { objects, says }) => {
       const scene = new Scene(bench, await bench.namespace());
       await scene.create('MariaDB', 'mariadb', { spec: {} });
       await scene.ready('MariaDB', 'mariadb');
@@ -124,27 +124,14 @@ describe('a Pod that the cluster does not let in', () => {
       left.push(...made);
       applyAll(...made);
       await scene.until('no Pod is let in', async () => !(await isLetIn(scene)));
-      const begun = Date.now();
       for (const { kind, name } of waiting) await scene.create(kind, name, { spec: {} });
-      const rows = await Promise.all(
-        waiting.map(async ({ kind, name, by }) => {
-          await scene.says(kind, name, 'Ready', by, says);
-          const told = (Date.now() - begun) / 1000;
-          await scene.says(kind, name, 'Stalled', 'True', says);
-          return { kind, name, told, sentence: conditionOf(await scene.get(kind, name), 'Ready')?.message };
-        }),
-      );
+      for (const { kind, name, by } of waiting) {
+        await scene.says(kind, name, 'Ready', by, says);
+        await scene.says(kind, name, 'Stalled', 'True', says);
+      }
       deleteAll(...made);
-      const ended = Date.now();
-      const healed = await Promise.all(
-        rows.map(async ({ kind, name, told, sentence }) => {
-          await scene.ready(kind, name, 180);
-          return `${what} · ${kind}: told after ${told.toFixed(1)} s, Ready ${((Date.now() - ended) / 1000).toFixed(1)} s after its end: ${sentence}`;
-        }),
-      );
-      console.log(healed.join('\n'));
+      for (const { kind, name } of waiting) await scene.ready(kind, name, 180);
       expect(conditionOf(await scene.get('Keystone', 'keystone'), 'Stalled')?.status).toBe('False');
     },
-    300_000,
   );
 });

@@ -71,7 +71,7 @@ it('a policy that takes images from a mirror is told and not fought, and nothing
     (await bench.writes(scene.namespace)).filter((write) => write.endsWith(' Deployment/memcached')).length;
   const before = await writes();
   expect(before).toBeLessThan(6);
-  await bench.rest(3);
+  await scene.settle();
   expect(await writes()).toBe(before);
   kubectl('delete', policies, name);
   await scene.ready('Memcached', 'memcached');

@@ -4,7 +4,8 @@ import { readFileSync } from 'node:fs';
 /** Where the suite's set-up put the cluster. */
 export function place(variable: 'CLUSTER' | 'KUBECONFIG' | 'KUBECTL' | 'AUDIT_LOG' | 'OPERATOR_KUBECONFIG'): string {
   const value = process.env[`TEST_${variable}`];
-  if (value === undefined) throw new Error(`TEST_${variable} is not set: run this by \`npm run test:api\``);
+  if (value === undefined)
+    throw new Error(`TEST_${variable} is not set. Run this test with \`npm run test:integration\`.`);
   return value;
 }
 
@@ -85,6 +86,15 @@ export class OperatorProcess {
   /** Where /healthz, /readyz and /metrics are. */
   get url(): string {
     return this.#url;
+  }
+
+  /** Returns true if the caches are synced and no reconcile is queued or running. */
+  async isIdle(): Promise<boolean> {
+    if (!(await fetch(`${this.#url}/readyz`, { method: 'HEAD' })).ok) return false;
+    const metrics = await (await fetch(`${this.#url}/metrics`)).text();
+    return ['depth', 'unfinished_work_seconds'].every((name) =>
+      new RegExp(`^workqueue_${name}\\{.*\\} 0$`, 'm').test(metrics),
+    );
   }
 
   /** SIGKILL: nothing of it is left to tidy up. */

@@ -8,24 +8,44 @@ import { loadKubeConfig } from '../../src/runtime/client/config.ts';
 import { systemClock } from '../../src/runtime/system.ts';
 import { mergePatch } from '../../src/sandbox/json.ts';
 import { admitCustom } from '../../src/sandbox/schema/custom.ts';
+import { findRule } from '../support/cel-rules.ts';
+import { byTier } from '../support/tier.ts';
 import { allowImages } from './allowed-images.ts';
 import { kubectl } from './kubectl.ts';
 import { place } from './operator.ts';
 import {
   admissions,
   admittedChanges,
+  blocks,
   definitionOf,
   expectedCause,
   kindOf,
   refusals,
   refusedChanges,
   resourceOf,
+  rulesAt,
   type Admission,
+  type Refusal,
 } from './refusals.ts';
 import { placesOf, schemaOf } from './refusals/places.ts';
 
 const namespace = `refusals-${randomUUID().slice(0, 8)}`;
 let client: HttpKubeClient;
+
+const sectionPath = new RegExp(`^spec\\.(${Object.keys(blocks).join('|')})\\b`);
+
+// Most rows repeat a rule for another kind or another invalid value, and the sandbox validates all of them in
+// `npm test`. The gate sends only the first row of each rule to the API server.
+const selectedRefusals = byTier({
+  gate: [...new Map(refusals.toReversed().map((row) => [ruleOf(row), row])).values()],
+  nightly: refusals,
+});
+
+/** Identifies the rule that a row violates, regardless of the kind or control plane section that contains it. */
+function ruleOf({ kind, field, says }: Refusal): string {
+  const check = typeof says === 'string' ? says : findRule(rulesAt(kind, field), says.rule).expression;
+  return `${field.replace(sectionPath, 'spec')} ${check}`;
+}
 
 beforeAll(async () => {
   const kubeconfig = place('KUBECONFIG');
@@ -41,7 +61,7 @@ afterAll(async () => {
   await client.close();
 });
 
-it.each(refusals)('$kind › refuses $what, in the words of the sandbox', async (row) => {
+it.each(selectedRefusals)('$kind › refuses $what, in the words of the sandbox', async (row) => {
   const object = resourceOf(row, { namespace });
   const said = await outcomeOf(() => client.create(kindOf(row).type, object, { dryRun: true }));
   expect(said.faults).toContainEqual(expectedCause(row));

@@ -22,12 +22,11 @@ afterAll(() => cluster?.stop());
 
 const rows = [
   { anew: 'everything', leaderElect: false },
-  // What no client can mend; a minute more, so by hand: REWIND=all npm run test:api -- rewind.
   { anew: 'etcd', leaderElect: true },
 ] as const;
 
 describe('etcd that is put back to a copy under a running operator', () => {
-  it.each(process.env['REWIND'] === 'all' ? rows : rows.slice(0, 1))(
+  it.each(rows)(
     'is noticed, and what is wished then comes about by itself: started anew $anew, a Lease $leaderElect',
     async ({ anew, leaderElect }) => {
       const bench = await apiBench(new OperatorProcess(['src/main.ts'], { leaderElect }));
@@ -50,12 +49,10 @@ describe('etcd that is put back to a copy under a running operator', () => {
         await moveOn(scene, 1_000);
 
         await copy.putBack(anew);
-        const begun = performance.now();
         if (anew === 'etcd') {
           await scene.until('health tells what to do', async () =>
             /every kube-apiserver has to be started anew/.test(await health(bench.operator)),
           );
-          console.log(`left running, the API server was found to contradict itself after ${since(begun)} s`);
           await isCounted(bench.operator);
           const count = requests().length;
           await bench.rest(5);
@@ -63,7 +60,6 @@ describe('etcd that is put back to a copy under a running operator', () => {
           copy.stop();
           copy.start();
         }
-        const mended = performance.now();
         await answers(bench);
         await scene.patch('Keystone', 'keystone', {
           spec: { replicas: 3 },
@@ -72,7 +68,6 @@ describe('etcd that is put back to a copy under a running operator', () => {
         await scene.until('the password is another', async () => (await passwordOf(scene)) !== before);
         await scene.ready('Keystone', 'keystone');
         expect((await scene.need('Deployment', 'keystone-api'))['spec']).toMatchObject({ replicas: 3 });
-        console.log(`${anew} started anew: as wished after ${since(mended)} s`);
         await scene.until('health is well', async () => (await health(bench.operator)).startsWith('200 '));
         expect(await scene.get('Memcached', 'undone')).toBeUndefined();
         if (anew === 'everything') await isCounted(bench.operator);
@@ -116,8 +111,4 @@ async function isCounted(operator: OperatorProcess): Promise<void> {
 async function health(operator: OperatorProcess): Promise<string> {
   const answer = await fetch(`${operator.url}/healthz`).catch(() => undefined);
   return answer === undefined ? 'no answer' : `${answer.status} ${await answer.text()}`;
-}
-
-function since(begun: number): string {
-  return ((performance.now() - begun) / 1000).toFixed(1);
 }

@@ -1,4 +1,4 @@
 import { scenarios } from '../scenarios/scenarios.ts';
-import { apiBench } from './api-bench.ts';
+import { apiBench, selection } from './api-bench.ts';
 
-scenarios('on a real kube-apiserver', apiBench);
+scenarios('on a real kube-apiserver', apiBench, selection);

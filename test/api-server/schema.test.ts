@@ -6,6 +6,7 @@ import { Refusal } from '../../src/sandbox/refusal.ts';
 import { admitCustom } from '../../src/sandbox/schema/custom.ts';
 import { schemaFor } from '../../src/sandbox/schema/definition.ts';
 import { seeded } from '../../src/sandbox/test-world.ts';
+import { firstSeed } from '../support/tier.ts';
 import { place } from './operator.ts';
 import { anything, type Sample, sampleOf } from './samples.ts';
 
@@ -70,7 +71,7 @@ it('says of changes to objects that were let in by another schema what a real AP
 
 /** Those that the sandbox emulates; it refuses the definition of others. */
 function drawn(count: number): Sample[] {
-  const random = seeded(Number(process.env['SEED'] ?? 1));
+  const random = seeded(firstSeed);
   const kept: Sample[] = [];
   while (kept.length < count) {
     const sample = sampleOf(random, 8);

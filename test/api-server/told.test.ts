@@ -41,7 +41,7 @@ const troubles: Readonly<Record<string, Trouble>> = {
 };
 
 let bench: Awaited<ReturnType<typeof apiBench>>;
-beforeAll(async () => void (bench = await apiBench()), 120_000);
+beforeAll(async () => void (bench = await apiBench()));
 afterAll(() => bench.end());
 
 describe('of a resource that was Ready, a Pod that', () => {
@@ -82,10 +82,13 @@ describe('of a resource that was Ready, a Pod that', () => {
       await bench.client.mergePatch(Builtin.Pod, ref, { metadata: { annotations: healed } });
       await scene.ready(kind, 'one');
       const outage = (await status()).outages?.at(-1);
-      const near = (time: string | undefined, wanted: number): boolean =>
-        Math.abs(Date.parse(time ?? '') - wanted) < 20_000;
       expect(outage).toMatchObject({ kind: 'Pod', name: ref.name, reason });
-      expect([near(outage?.from, begun), near(outage?.until, ended)]).toEqual([true, true]);
+      // Kubernetes timestamps have whole seconds.
+      const order = [begun, Date.parse(outage?.from ?? ''), ended, Date.parse(outage?.until ?? ''), Date.now()].map(
+        (time) => Math.floor(time / 1000),
+      );
+      expect(order).not.toContain(Number.NaN);
+      expect(order).toEqual(order.toSorted((a, b) => a - b));
       expect(await openstack('history')).toMatch(new RegExp(`${outage?.from} +${outage?.until} .*Pod/${ref.name}`));
       await scene.until('its end is an Event', async () => events().includes(`Degraded → Ready`));
     },

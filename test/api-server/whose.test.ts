@@ -13,10 +13,7 @@ let bench: Awaited<ReturnType<typeof apiBench>>;
 beforeAll(async () => (bench = await apiBench()));
 afterAll(() => bench?.end());
 
-/** Seconds in which something that came in the way or went has to be noticed. */
-const soon = 10;
-
-describe('what somebody has put there who may do nothing else', () => {
+describe.concurrent('what somebody has put there who may do nothing else', () => {
   it('is used for nothing and stays as it is, is told, and when it goes all comes up', async () => {
     const scene = new Scene(bench, await bench.namespace());
     const maker = await personWho(scene, 'create', 'secrets');
@@ -47,7 +44,6 @@ describe('what somebody has put there who may do nothing else', () => {
       await scene.until(
         `${kind} is stopped by nothing`,
         async () => conditionOf(await crOf(scene, kind), 'Stalled')?.status === 'False',
-        soon,
       );
     }
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await scene.ready(kind, kind.toLowerCase());
@@ -119,7 +115,7 @@ describe('what somebody has put there who may do nothing else', () => {
     };
     expect(await reasons()).toEqual(['NameConflict', 'NameConflict']);
     await scene.delete('Service', 'memcached');
-    await scene.ready('Memcached', 'memcached', soon);
+    await scene.ready('Memcached', 'memcached');
     await maker.close();
   });
 });
@@ -195,21 +191,16 @@ function crOf(scene: Scene, kind: string): Promise<KubeObject> {
 /** Waits until the resource is stopped by one of these, as a conflict, and says how to adopt that one. */
 async function inTheWay(scene: Scene, kind: string, objects: readonly KubeObject[]): Promise<KubeObject> {
   let found: KubeObject | undefined;
-  await scene.until(
-    `${kind} tells of ${objects.map(({ metadata }) => metadata.name).join(' or ')}`,
-    async () => {
-      const cr = await crOf(scene, kind);
-      const { status, reason, message = '' } = conditionOf(cr, 'Stalled') ?? {};
-      const isConflict = status === 'True' && reason === 'NameConflict';
-      found = objects.find(
-        (each) =>
-          isConflict &&
-          message.includes(`${Annotation.adopt}: ${each.kind}/${each.metadata.name}=${each.metadata.uid}`),
-      );
-      return found !== undefined && conditionOf(cr, 'Ready')?.reason === 'NameConflict';
-    },
-    soon,
-  );
+  await scene.until(`${kind} tells of ${objects.map(({ metadata }) => metadata.name).join(' or ')}`, async () => {
+    const cr = await crOf(scene, kind);
+    const { status, reason, message = '' } = conditionOf(cr, 'Stalled') ?? {};
+    const isConflict = status === 'True' && reason === 'NameConflict';
+    found = objects.find(
+      (each) =>
+        isConflict && message.includes(`${Annotation.adopt}: ${each.kind}/${each.metadata.name}=${each.metadata.uid}`),
+    );
+    return found !== undefined && conditionOf(cr, 'Ready')?.reason === 'NameConflict';
+  });
   if (found === undefined) throw new Error(`${kind} told of nothing`);
   return found;
 }

@@ -55,16 +55,21 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
+/** Makes `time.sleep` advance `time.monotonic` without waiting. */
+const virtualTime = `import time
+slept = []
+time.sleep = slept.append
+time.monotonic = lambda: sum(slept)
+`;
+
 async function forget(...hosts: string[]) {
   const script = forgetScript
     .replaceAll('/etc/nova/service-password', join(folder, 'password'))
-    .replaceAll('/dev/termination-log', join(folder, 'said'))
-    .replace('time.monotonic() + 120', 'time.monotonic() + 3')
-    .replace('time.sleep(2)', 'time.sleep(0.1)');
+    .replaceAll('/dev/termination-log', join(folder, 'said'));
   writeFileSync(join(folder, 'password'), 'pw');
   writeFileSync(join(folder, 'said'), '');
   const { port } = nova.address() as AddressInfo;
-  const ended = await run([process.env['TEST_PYTHON'] ?? '', '-c', script], '', {
+  const ended = await run([process.env['TEST_PYTHON'] ?? '', '-c', virtualTime + script], '', {
     AUTH_URL: `http://${keystone.address}/v3`,
     NOVA_URL: `http://127.0.0.1:${port}/v2.1`,
     HOSTS: hosts.join(' '),

@@ -23,7 +23,7 @@ it('the list of options is that of the packages, and of what becomes of each in 
     }),
   );
   expect(options.length).toBeGreaterThan(2000);
-  // A new release: `npm run test:values -- options -u`, and read what is new among the admitted.
+  // After adding a release, run `TEST_TIER=nightly npm run test:integration -- options -u`. Review the allowed options.
   await expect(listOf(options)).toMatchFileSnapshot('options.txt');
 });
 

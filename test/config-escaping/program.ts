@@ -30,7 +30,7 @@ export async function ask<Answer>(
   env: Record<string, string> = {},
 ): Promise<Answer[]> {
   const python = process.env['TEST_PYTHON'];
-  if (python === undefined) throw new Error('the suite runs by npm run test:values');
+  if (python === undefined) throw new Error('TEST_PYTHON is not set. Run this test with `npm run test:integration`.');
   const reader = join(import.meta.dirname, 'reader.py');
   const { code, stdout, stderr } = await run([python, reader, what], JSON.stringify(questions), env);
   if (code !== 0) throw new Error(`reader.py ${what} ended with ${code}: ${stderr}`);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { buildPlugin } from '../../scripts/plugin.ts';
 import { version } from '../../src/version.ts';
-import { Sandbox } from './sandbox.ts';
+import { Sandbox, timeoutFlag } from './sandbox.ts';
 
 it('a newcomer sees a whole cloud come up, and which of its services holds it and why', async () => {
   const sandbox = await Sandbox.startWhole('--fault', 'image-missing:cloud-neutron-server');
@@ -19,13 +19,9 @@ it('a newcomer sees a whole cloud come up, and which of its services holds it an
     expect(await plugin('--version')).toBe(`${version}\n`);
     expect(await plugin('graph', 'oscp/cloud', '-o', 'svg')).toContain('</svg>');
     const said = (): Promise<string> => k('get', 'oscp', 'cloud', '-o', 'jsonpath={.status.waitingFor}');
-    await sandbox.until('Neutron holds it', async () => /^Neutron.*ImagePullBackOff/.test(await said()), 120_000);
+    await sandbox.until('Neutron holds it', async () => /^Neutron.*ImagePullBackOff/.test(await said()));
     // All but Neutron, in the eyes of the control plane, which hears of each of them later than we do.
-    await sandbox.until(
-      'eight of nine are Ready',
-      async () => / CoreServices +8\/9/.test(await k('get', 'oscp')),
-      120_000,
-    );
+    await sandbox.until('eight of nine are Ready', async () => / CoreServices +8\/9/.test(await k('get', 'oscp')));
     expect(await k('get', 'oscp')).toMatch(/^NAME +READY +AVAILABLE +STATE +WAITING-FOR +.*PHASE +PROGRESS/);
     let why = '';
     await sandbox.until('the plugin says the same', async () => {
@@ -37,7 +33,7 @@ it('a newcomer sees a whole cloud come up, and which of its services holds it an
     expect(trace).toContain('   InfrastructureReady\n      ✓ MariaDB/cloud-mariadb  Ready\n');
     expect(trace).toMatch(/\n {6}✕ Neutron\/cloud-neutron .*\n {9}✕ Pod\/cloud-neutron-server-\S+\n/);
     await sandbox.fault('DELETE', 'image-missing:cloud-neutron-server');
-    expect(await k('wait', '--for=condition=Ready', 'oscp/cloud', '--timeout=120s')).toContain('condition met');
+    expect(await k('wait', '--for=condition=Ready', 'oscp/cloud', timeoutFlag)).toContain('condition met');
     await sandbox.allReady();
     expect(await plugin('status')).toContain('all 10 resources are Ready');
     await sandbox.until('it counts them all', async () => / Ready +9\/9/.test(await k('get', 'oscp')));

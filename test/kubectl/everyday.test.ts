@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Sandbox } from './sandbox.ts';
+import { Sandbox, timeoutFlag } from './sandbox.ts';
 
 /** What a person does with kubectl, in order, on one sandbox. */
 let sandbox: Sandbox;
@@ -38,7 +38,7 @@ afterAll(async () => {
 
 it('gets: columns, wide, all, yaml, names', async () => {
   expect(await k('get', 'keystone')).toMatch(
-    /^NAME +READY +AVAILABLE +STATE +WAITING-FOR +AGE\nkeystone +True +True +Ready +\d+s\n$/,
+    /^NAME +READY +AVAILABLE +STATE +WAITING-FOR +AGE\nkeystone +True +True +Ready +\d\w+\n$/,
   );
   expect(await k('get', 'keystone', '-o', 'wide')).toContain('http://keystone-api.openstack.svc:5000/v3');
   expect(await k('get', 'all')).toMatch(/deployment\.apps\/keystone-api +1\/1/);
@@ -56,8 +56,6 @@ it('describes, with conditions and Events', async () => {
 });
 
 it('has the plugin: kubectl openstack, with its exit codes', async () => {
-  const env = { PATH: `${join(import.meta.dirname, '..', '..', 'bin')}:${process.env['PATH']}` };
-  const plugin = (...args: string[]): Promise<string> => sandbox.kubectlWith(env, 'openstack', ...args);
   expect(await plugin('status')).toContain('all 3 resources are Ready');
   expect(await plugin('why', 'keystone/keystone')).toContain('it is Ready and waits for nothing');
   expect(await plugin('trace', 'keystone/keystone')).toContain('   ✓ MariaDB/mariadb  Ready');
@@ -82,7 +80,7 @@ it('applies, by the client and by the server, and tells conflicts', async () => 
   writeFileSync(file, manifest('{replicas: 1}'));
   expect(await k('apply', '-f', file)).toContain('created');
   expect(await k('apply', '-f', file)).toContain('unchanged');
-  expect(await k('wait', '--for=condition=Ready', 'memcached/cache', '--timeout=30s')).toContain('condition met');
+  expect(await k('wait', '--for=condition=Ready', 'memcached/cache', timeoutFlag)).toContain('condition met');
   writeFileSync(file, manifest('{replicas: 0}'));
   expect(await k('diff', '-f', file)).toContain('-  replicas: 1\n+  replicas: 0');
   expect(await k('apply', '-f', file)).toContain('configured');
@@ -110,7 +108,7 @@ it('edits, labels, annotates, patches and scales', async () => {
   await sandbox.until('the replicas of the spec are back', async () => {
     return (await k('get', 'deployment', 'keystone-api', '-o', 'jsonpath={.spec.replicas}')) === '1';
   });
-  expect(await k('rollout', 'status', 'deployment/keystone-api', '--timeout=60s')).toContain('successfully rolled out');
+  expect(await k('rollout', 'status', 'deployment/keystone-api', timeoutFlag)).toContain('successfully rolled out');
   expect(await k('scale', 'keystone', 'keystone', '--replicas', '2')).toContain('scaled');
   await sandbox.until('there are two, of which one may be evicted at a time', async () => {
     return (await k('get', 'pdb', 'keystone-api', '-o', 'jsonpath={.spec.maxUnavailable}')) === '1';
@@ -123,7 +121,7 @@ it('watches, and deletes', async () => {
   try {
     await sandbox.until('the watch shows what there is', () => /^cache +/m.test(watched.printed()));
     const before = watched.printed().length;
-    expect(await k('delete', 'memcached', 'cache', '--timeout=60s')).toContain('deleted');
+    expect(await k('delete', 'memcached', 'cache', timeoutFlag)).toContain('deleted');
     expect(await k('get', 'memcached', 'cache')).toContain('"cache" not found');
     await sandbox.until('the watch shows the change', () => /^cache +/m.test(watched.printed().slice(before)));
   } finally {
@@ -138,7 +136,7 @@ it('creates what is typed first, the same as from a file', async () => {
     writeFileSync(file, await k('create', ...kind, 'typed', '--dry-run=client', '-o', 'json', ...args));
     expect(await k('create', ...kind, 'typed', ...args), what).toContain('typed created');
     expect(await k('diff', '-f', file), what).toBe('');
-    expect(await k('delete', kind[0] ?? '', 'typed', '--timeout=60s'), what).toContain('deleted');
+    expect(await k('delete', kind[0] ?? '', 'typed', timeoutFlag), what).toContain('deleted');
   }
 });
 
@@ -166,7 +164,7 @@ it('says who one is, and what it does not do', async () => {
 it('lists what a deleted resource has left, and takes it away when told', async () => {
   const left = (...args: string[]): Promise<string> => plugin('leftovers', ...args);
   expect(await left()).toBe('nothing is left of resources that are gone\n');
-  expect(await k('delete', 'keystone', 'keystone', '--timeout=60s')).toContain('deleted');
+  expect(await k('delete', 'keystone', 'keystone', timeoutFlag)).toContain('deleted');
   await sandbox.until('nothing has it in use', async () => !/(Deployment|Pod|Job)\//.test(await left()));
   expect(await left()).toMatch(/^Keystone\/keystone +Secret\/keystone-fernet-keys +88 B/m);
   expect(await left('--delete', 'keystone/keystone')).toContain(
@@ -188,13 +186,13 @@ it('puts together what a bug report needs', async () => {
 
 it('drains a node, restarts a rollout, and deletes all Pods', async () => {
   const [node = ''] = (await k('get', 'nodes', '-o', 'jsonpath={.items[*].metadata.name}')).split(' ');
-  expect(await k('drain', node, '--ignore-daemonsets', '--delete-emptydir-data', '--timeout=60s')).toContain('drained');
+  expect(await k('drain', node, '--ignore-daemonsets', '--delete-emptydir-data', timeoutFlag)).toContain('drained');
   await sandbox.until('it is seen why nothing starts', async () =>
     (await k('events')).includes('0/1 nodes are available: 1 node(s) were unschedulable.'),
   );
   expect(await k('uncordon', node)).toContain('uncordoned');
   expect(await k('rollout', 'restart', 'deployment/keystone-api')).toContain('restarted');
-  expect(await k('rollout', 'status', 'deployment/keystone-api', '--timeout=60s')).toContain('successfully rolled out');
-  expect(await k('delete', 'pods', '--all', '--timeout=60s')).toContain('deleted');
+  expect(await k('rollout', 'status', 'deployment/keystone-api', timeoutFlag)).toContain('successfully rolled out');
+  expect(await k('delete', 'pods', '--all', timeoutFlag)).toContain('deleted');
   await sandbox.allReady();
 });

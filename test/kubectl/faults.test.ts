@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { isNightly } from '../support/tier.ts';
 import { Sandbox } from './sandbox.ts';
 
 /** The table of docs/faults.md: the fault, whose resource shows it, and what that waits for; `…` is anything. */
@@ -10,6 +11,10 @@ const visible = [...table.matchAll(/^\| `([^`]+)` +\| (\w+) +\| (.*?) +\|$/gm)].
 const hidden = [...table.matchAll(/^\| (`[^|]*`) +\| [^|]* +\|$/gm)].flatMap(([, cell = '']) =>
   [...cell.matchAll(/`([^`]+)`/g)].map(([, fault = '']) => fault),
 );
+
+// Each fault needs its own sandbox process. The gate runs one fault that is set by a flag and one that is set over HTTP.
+const sample = new Set(['image-missing:api', 'node-lost:sandbox-node']);
+const isSelected = (fault: string): boolean => isNightly || sample.has(fault);
 
 function pattern(sentence: string): RegExp {
   const parts = sentence.split('…').map((part) => part.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&'));
@@ -27,39 +32,37 @@ it('is of every fault that there is', async () => {
   }
 });
 
-it.concurrent.each(visible)('$fault is seen, and heals', async ({ fault, kind, sentence }) => {
-  const isLate = /^(volume|node)/.test(fault);
-  const sandbox = await Sandbox.start(...(isLate ? [] : ['--fault', fault]));
-  try {
-    if (isLate) {
+it.concurrent.each(visible.filter(({ fault }) => isSelected(fault)))(
+  '$fault is seen, and heals',
+  async ({ fault, kind, sentence }) => {
+    const isLate = /^(volume|node)/.test(fault);
+    const sandbox = await Sandbox.start(...(isLate ? [] : ['--fault', fault]));
+    try {
+      if (isLate) {
+        await sandbox.allReady();
+        await sandbox.fault('PUT', fault);
+      }
+      const name = `${kind.toLowerCase()}/${kind.toLowerCase()}`;
+      const waitsFor = async (): Promise<string> => sandbox.kubectl('get', name, '-o', 'jsonpath={.status.waitingFor}');
+      await sandbox.until(`${kind} waits for: ${sentence}`, async () => pattern(sentence).test(await waitsFor()));
+      // The words change as it goes on: the list has those of the moment.
+      await sandbox.until('the list says the same', async () => {
+        const said = await waitsFor();
+        return said !== '' && (await sandbox.kubectl('get', 'openstack')).includes(said.slice(0, 60));
+      });
+      expect(await sandbox.kubectl('describe', name)).toContain(`Waiting For:`);
+      const times = new Map(await jobs(sandbox));
+      await sandbox.fault('DELETE', fault);
       await sandbox.allReady();
-      await sandbox.fault('PUT', fault);
+      // A Job that had succeeded is the same one still.
+      for (const [job, uid] of await jobs(sandbox)) if (times.has(job)) expect(uid, job).toBe(times.get(job));
+    } finally {
+      expect(await sandbox.stop()).toBe(0);
     }
-    const name = `${kind.toLowerCase()}/${kind.toLowerCase()}`;
-    const waitsFor = async (): Promise<string> => sandbox.kubectl('get', name, '-o', 'jsonpath={.status.waitingFor}');
-    let seen = '';
-    await sandbox.until(`${kind} waits for: ${sentence}`, async () =>
-      pattern(sentence).test((seen = await waitsFor())),
-    );
-    // The words change as it goes on: the list has those of the moment.
-    await sandbox.until('the list says the same', async () => {
-      const said = await waitsFor();
-      return said !== '' && (await sandbox.kubectl('get', 'openstack')).includes(said.slice(0, 60));
-    });
-    expect(await sandbox.kubectl('describe', name)).toContain(`Waiting For:`);
-    const times = new Map(await jobs(sandbox));
-    await sandbox.fault('DELETE', fault);
-    await sandbox.allReady(120_000);
-    // A Job that had succeeded is the same one still.
-    for (const [job, uid] of await jobs(sandbox)) if (times.has(job)) expect(uid, job).toBe(times.get(job));
-    console.log(`${fault}: ${seen}`);
-  } finally {
-    expect(await sandbox.stop()).toBe(0);
-  }
-});
+  },
+);
 
-it.concurrent.each(hidden)('%s is worked around', async (fault) => {
-  const begun = Date.now();
+it.concurrent.each(hidden.filter(isSelected))('%s is worked around', async (fault) => {
   const sandbox = await Sandbox.start('--fault', fault);
   try {
     const limit = Date.now() + 20_000;
@@ -68,8 +71,7 @@ it.concurrent.each(hidden)('%s is worked around', async (fault) => {
       async () => Date.now() > limit || (await sandbox.isAllReady()),
     );
     await sandbox.fault('DELETE', fault);
-    await sandbox.allReady(200_000);
-    console.log(`${fault}: all Ready ${((Date.now() - begun) / 1000).toFixed(0)} s after the start`);
+    await sandbox.allReady();
   } finally {
     await sandbox.stop();
   }

@@ -2,9 +2,18 @@ import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { apiVersionOf, type KubeObject } from '../../src/kube/object.ts';
+import { kinds } from '../../src/machines/index.ts';
+import { conditionOf } from '../scenarios/bench.ts';
 import { cache } from '../support/tools.ts';
 
 const kubectlPath = process.env['KUBECTL'] ?? join(cache, 'bin', 'kubectl');
+
+/** Stops a wait whose condition never becomes true. */
+const waitLimitMs = 200_000;
+
+/** The same limit as a kubectl flag. */
+export const timeoutFlag = `--timeout=${waitLimitMs}ms`;
 
 /** Kinds alone, by the names that one writes first. */
 const three = ['mariadb', 'memcached', 'keystone'].flatMap((kind) => ['--file', `samples/${kind}.yaml`]);
@@ -38,11 +47,7 @@ export class Sandbox {
     if (!existsSync(kubectlPath)) throw new Error(`there is no ${kubectlPath}; cluster/build.sh cluster makes it`);
     const all = ['src/main.ts', '--sandbox', '--speed', '10', ...args];
     const sandbox = new Sandbox(spawn(process.execPath, all, { stdio: ['ignore', 'pipe', 'pipe'] }), count);
-    await sandbox.until(
-      'the samples are applied',
-      () => sandbox.#output.split(' applied').length === applied + 1,
-      150_000,
-    );
+    await sandbox.until('the samples are applied', () => sandbox.#output.split(' applied').length === applied + 1);
     return sandbox;
   }
 
@@ -64,7 +69,7 @@ export class Sandbox {
   }
 
   kubectlWith(env: Record<string, string>, ...args: string[]): Promise<string> {
-    const options = { env: { ...process.env, ...env, KUBECONFIG: this.kubeconfig }, timeout: 60_000 };
+    const options = { env: { ...process.env, ...env, KUBECONFIG: this.kubeconfig }, timeout: waitLimitMs };
     return new Promise((resolve) => {
       execFile(kubectlPath, args, options, (error, stdout, stderr) => {
         resolve(error === null ? stdout : `${stdout}error: ${stderr}`);
@@ -86,24 +91,30 @@ export class Sandbox {
     if (!answer.ok) throw new Error(`${method} ${order}: ${answer.status} ${await answer.text()}`);
   }
 
-  async allReady(limitMs = 180_000): Promise<void> {
-    await this.until('all is Ready', () => this.isAllReady(), limitMs);
+  async allReady(): Promise<void> {
+    await this.until('all is Ready', () => this.isAllReady());
   }
 
+  /** Queries the API directly, because starting kubectl for each poll costs more CPU than the sandbox itself. */
   async isAllReady(): Promise<boolean> {
-    const lines = await this.kubectl('get', 'openstack', '--no-headers');
-    return (lines.match(/ True +Ready/g) ?? []).length === this.#count;
+    let ready = 0;
+    for (const { type } of kinds) {
+      const response = await fetch(`${this.url}/apis/${apiVersionOf(type)}/${type.plural}`);
+      const { items = [] } = (await response.json()) as { items?: KubeObject[] };
+      ready += items.filter((item) => conditionOf(item, 'Ready')?.status === 'True').length;
+    }
+    return ready === this.#count;
   }
 
   /** Throws with what is to be seen when it does not come true in time. */
-  async until(what: string, holds: () => boolean | Promise<boolean>, limitMs = 180_000): Promise<void> {
-    const last = Date.now() + limitMs;
+  async until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+    const last = Date.now() + waitLimitMs;
     while (!(await holds())) {
       if (Date.now() > last || this.#child.exitCode !== null) {
         const seen = this.kubeconfig === '' ? '' : await this.kubectl('get', 'openstack');
         throw new Error(`it never came that ${what}:\n${seen}\n${this.#output.slice(-4000)}`);
       }
-      await pause(200);
+      await pause(500);
     }
   }
 

@@ -1,7 +1,7 @@
 /**
- * `node test/sandbox-conformance/run.ts record` writes down what a real API server answers; `check` compares the sandbox with
- * that, `check --real` the real server itself. A cluster is started for it unless `--kubeconfig` names one.
- * Names of subjects after that choose among them.
+ * `npx node test/sandbox-conformance/run.ts record` records the responses of a real API server. `check` compares the
+ * sandbox with the recording, and `check --real` compares a real API server with it. The script starts a cluster when it
+ * needs one, unless `--kubeconfig` is set. Further arguments select subjects by name.
  */
 import { parseArgs } from 'node:util';
 import { startRealCluster } from '../support/real-cluster.ts';
@@ -19,7 +19,7 @@ const { values, positionals } = parseArgs({
 });
 const [command, ...names] = positionals;
 if (command !== 'record' && command !== 'check') {
-  console.error('usage: node test/sandbox-conformance/run.ts record|check [--real] [--kubeconfig FILE] [subject…]');
+  console.error('usage: npx node test/sandbox-conformance/run.ts record|check [--real] [--kubeconfig FILE] [subject…]');
   process.exit(2);
 }
 const chosen = subjects.filter(({ name }) => names.length === 0 || names.includes(name));

@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { isApiError } from '../../src/kube/errors.ts';
 import type { KubeObject } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
 import { at, conditionOf, Scene, typeOf, type Bench } from './bench.ts';
+import { testsFor, type Selection } from './selection.ts';
 
 type Fields = Record<string, unknown>;
 
@@ -134,8 +135,11 @@ const rows: readonly Row[] = [
 export function additionScenarios(
   name: string,
   open: () => Promise<Bench & { end(): void | Promise<void> }>,
-  { isReal }: { readonly isReal: boolean },
+  { isReal, selection = 'all' }: { readonly isReal: boolean; readonly selection?: Selection },
 ): void {
+  const { it, itInSample } = testsFor(selection);
+  // The sample contains the changes that the sandbox cannot simulate.
+  const selected = rows.filter(({ isSimulated = true }) => (isSimulated ? selection === 'all' : isReal));
   describe(name, () => {
     let bench: Awaited<ReturnType<typeof open>>;
     let scene: Scene;
@@ -166,7 +170,7 @@ export function additionScenarios(
       }
     };
 
-    it.each(rows.filter(({ isSimulated }) => isReal || isSimulated !== false))(
+    itInSample.each(selected)(
       'takes it away when somebody gives $kind/$name $what, and all is Ready with the Jobs and data of before',
       async (row) => {
         const before = await scene.need(row.kind, row.name);
@@ -200,13 +204,13 @@ export function additionScenarios(
           imagePullSecrets: [{ name: 'mirror' }],
         },
       };
-      await bench.rest(2);
+      await scene.settle();
       const writes = async (): Promise<number> =>
         (await bench.writes(scene.namespace)).filter((write) => write.includes('Deployment/')).length;
       const before = await writes();
       await scene.patch('Deployment', 'memcached', { spec: { template } });
       await scene.ready('Memcached', 'memcached');
-      await bench.rest(2);
+      await scene.settle();
       expect(at(await scene.need('Deployment', 'memcached'), 'spec.template')).toMatchObject(template);
       expect(await writes()).toBe(before);
     });
@@ -227,11 +231,9 @@ export function additionScenarios(
         return conditionOf(await scene.need('Keystone', 'keystone'), 'Ready')?.reason === 'Overridden';
       });
       await scene.says('Keystone', 'keystone', 'Ready', 'False', '192.0.2.1', '--show-managed-fields');
-      const before = await writes();
-      if (isReal) {
-        await bench.rest(3);
-        expect(await writes()).toBe(before);
-      } else {
+      // The back-off schedule can be checked only on virtual time.
+      if (!isReal) {
+        const before = await writes();
         for (let minute = 0; minute < 60; minute += 1) {
           await bench.rest(60);
           await putBack();

@@ -20,8 +20,10 @@ export interface Bench {
   namespace(name?: string): Promise<string>;
   /** Waits for a condition; throws with a dump of the namespace after `seconds`. */
   until(what: string, namespace: string, holds: () => Promise<boolean>, seconds?: number): Promise<void>;
-  /** Lets `seconds` pass, for what must not happen. */
+  /** Lets `seconds` pass. */
   rest(seconds: number): Promise<void>;
+  /** Waits until the operator has no pending work in a namespace. Call it before asserting that nothing happened. */
+  settle(namespace: string): Promise<void>;
   fault(namespace: string, component: string, fault: Fault | undefined): Promise<void>;
   /** Every write of the operator in a namespace so far, as `verb kind/name`. */
   writes(namespace: string): Promise<readonly string[]>;
@@ -109,6 +111,10 @@ export class Scene {
 
   until(what: string, holds: () => Promise<boolean>, seconds?: number): Promise<void> {
     return this.bench.until(what, this.namespace, holds, seconds);
+  }
+
+  settle(): Promise<void> {
+    return this.bench.settle(this.namespace);
   }
 
   /** Ready at the current generation. */

@@ -1,8 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import { at, type Scene } from './bench.ts';
+import { testsFor, type Selection } from './selection.ts';
 
 /** What follows from another spec, or a rotation, and what does not. */
-export function changeScenarios(scene: () => Promise<Scene>): void {
+export function changeScenarios(scene: () => Promise<Scene>, selection: Selection): void {
+  const { it, itInSample } = testsFor(selection);
   describe('change', () => {
     const changed = (before: Record<string, string | undefined>, after: Record<string, string | undefined>) =>
       Object.keys(after)
@@ -13,7 +15,7 @@ export function changeScenarios(scene: () => Promise<Scene>): void {
         .map((pod) => pod.metadata.uid)
         .sort();
 
-    it('runs the schema Job again for another image and then rolls the API, and nothing else', async () => {
+    itInSample('reruns only the schema Job for a new image, and then rolls out the API', async () => {
       const it = await scene();
       await it.cloud();
       const jobs = await it.jobs();
@@ -47,7 +49,7 @@ export function changeScenarios(scene: () => Promise<Scene>): void {
       expect(Buffer.from(conf['keystone.conf'] ?? '', 'base64').toString()).toContain('debug = true');
     });
 
-    it('grows a volume without ending the Pod', async () => {
+    itInSample('grows a volume without ending the Pod', async () => {
       const it = await scene();
       await it.create('MariaDB', 'mariadb', { spec: { storage: { size: '2Gi' } } });
       await it.ready('MariaDB', 'mariadb');
@@ -85,7 +87,7 @@ export function changeScenarios(scene: () => Promise<Scene>): void {
         spec: { replicas: 2 },
       });
       await it.until('it is paused', async () => at(await it.get('Keystone', 'keystone'), 'status.state') === 'Paused');
-      await it.bench.rest(2);
+      await it.settle();
       expect(at(await it.need('Deployment', 'keystone-api'), 'spec.replicas')).toBe(1);
       await it.patch('Keystone', 'keystone', { metadata: { annotations: { 'openstack.k8s.io/paused': null } } });
       await it.until(
@@ -107,7 +109,7 @@ export function changeScenarios(scene: () => Promise<Scene>): void {
         async () => Object.keys((await it.generated())['keystone-fernet-keys'] as object).length === 3,
       );
       await it.ready('Keystone', 'keystone');
-      await it.bench.rest(2);
+      await it.settle();
       const [old, now] = [before['keystone-fernet-keys'], (await it.generated())['keystone-fernet-keys']] as Record<
         string,
         string

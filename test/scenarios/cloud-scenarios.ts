@@ -1,12 +1,18 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { kinds } from '../../src/machines/index.ts';
 import { at, conditionOf, Scene, type Bench } from './bench.ts';
-import { minimal, phases, childKinds, ready, ours, debug, label, version, sameObject } from './cloud-scene.ts';
+import { minimal, phases, childKinds, ready, ours, debug, label, version } from './cloud-scene.ts';
 import { problemsOf } from './pods.ts';
 import { isTold, secretsOf } from './secrets.ts';
+import { testsFor, type Selection } from './selection.ts';
 
 /** What must hold of whole clouds on any cluster. Written once; run on the sandbox and on a real kube-apiserver. */
-export function cloudScenarios(name: string, open: () => Promise<Bench & { end(): void | Promise<void> }>): void {
+export function cloudScenarios(
+  name: string,
+  open: () => Promise<Bench & { end(): void | Promise<void> }>,
+  selection: Selection = 'all',
+): void {
+  const { it, itInSample } = testsFor(selection);
   describe(name, { timeout: 300_000 }, () => {
     let bench: Awaited<ReturnType<typeof open>>;
     beforeAll(async () => void (bench = await open()), 120_000);
@@ -35,13 +41,8 @@ export function cloudScenarios(name: string, open: () => Promise<Bench & { end()
       );
       expect(story[1]!.made).toBeGreaterThanOrEqual(story[0]!.ready);
       expect(story[2]!.made).toBeGreaterThanOrEqual(story[1]!.ready);
-      const creations = (await bench.writes(it.namespace)).filter((write) => {
-        const [, resource = ''] = write.split(' ');
-        return phases.flat().some((ref) => sameObject(resource, ref));
-      });
-      const first = phases
-        .flat()
-        .map((ref) => creations.findIndex((write) => sameObject(write.split(' ')[1] ?? '', ref)));
+      const written = (await bench.writes(it.namespace)).map((write) => write.split(' ')[1]);
+      const first = phases.flat().map((ref) => written.indexOf(ref));
       const [infrastructure, identity, core] = [first.slice(0, 4), first.slice(4, 5), first.slice(5)];
       expect(Math.max(...infrastructure)).toBeLessThan(Math.min(...identity));
       expect(Math.max(...identity)).toBeLessThan(Math.min(...core));
@@ -79,14 +80,14 @@ export function cloudScenarios(name: string, open: () => Promise<Bench & { end()
       expect(metadata.filter((object) => isTold(JSON.stringify(object), secrets)).map(label)).toEqual([]);
     });
 
-    it('writes nothing in rest, and nothing after a crash', async () => {
+    itInSample('writes nothing in rest, and nothing after a crash', async () => {
       const it = await cloud();
       await ready(it);
-      await bench.rest(3);
+      await it.settle();
       const before = (await bench.writes(it.namespace)).length;
-      await bench.rest(5);
+      await it.settle();
       await bench.crash();
-      await bench.rest(5);
+      await it.settle();
       expect((await bench.writes(it.namespace)).slice(before)).toEqual([]);
     });
 
@@ -201,7 +202,7 @@ export function cloudScenarios(name: string, open: () => Promise<Bench & { end()
         await it.wipeStatus(...(ref.split('/') as [string, string]));
       await bench.crash();
       await ready(it);
-      await bench.rest(3);
+      await it.settle();
       expect(await it.jobs()).toEqual({});
       expect(await it.generated()).toEqual(secrets);
       expect(at(await it.need('Nova', 'cloud-nova'), 'status.cellUUID')).toBe(uuid);
@@ -333,7 +334,7 @@ export function cloudScenarios(name: string, open: () => Promise<Bench & { end()
       await ready(it);
     });
 
-    it('goes in the reverse of its order and leaves nothing with Delete', async () => {
+    itInSample('goes in the reverse of its order and leaves nothing with Delete', async () => {
       const it = await cloud({ deletionPolicy: 'Delete' });
       await ready(it);
       await bench.fault(it.namespace, 'endpoint-remove', { hang: true });

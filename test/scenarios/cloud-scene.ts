@@ -1,6 +1,4 @@
 import type { KubeObject } from '../../src/kube/object.ts';
-import { GROUP } from '../../src/machines/engine/resource.ts';
-import { kinds } from '../../src/machines/index.ts';
 import { Scene } from './bench.ts';
 
 export const minimal = { ovnNetwork: {}, nova: { virtType: 'fake' } };
@@ -30,11 +28,4 @@ export function label({ kind, metadata }: KubeObject): string {
 
 export function version({ kind, metadata }: KubeObject): string {
   return `${kind}/${metadata.name}@${metadata.resourceVersion}`;
-}
-
-/** `keystones/cloud-keystone` of an audit log, or `Keystone/cloud-keystone`, is that resource. */
-export function sameObject(written: string, ref: string): boolean {
-  const [kind = '', name = ''] = ref.split('/');
-  const plural = kinds.find(({ declaration, type }) => declaration.kind === kind && type.group === GROUP)?.type.plural;
-  return written === ref || written === `${plural}/${name}`;
 }

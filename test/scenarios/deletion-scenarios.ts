@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
 import { conditionOf, Scene, type Bench } from './bench.ts';
 import { applyDefinitions, deleteDefinitions, forceDefinitions, orNone, uninstall } from './deletion-hands.ts';
+import type { Selection } from './selection.ts';
 
 const policies = ['Retain', 'Delete'] as const;
 type Policy = (typeof policies)[number];
@@ -111,7 +112,7 @@ const global: readonly Row[] = [
 export function deletionScenarios(
   name: string,
   open: () => Promise<Bench & { end(): void | Promise<void> }>,
-  { isConcurrent = false } = {},
+  { isConcurrent = false, selection = 'all' }: { readonly isConcurrent?: boolean; readonly selection?: Selection } = {},
 ): void {
   describe(name, { timeout: 240_000 }, () => {
     let bench: Awaited<ReturnType<typeof open>>;
@@ -131,7 +132,9 @@ export function deletionScenarios(
     const test = isConcurrent ? it.concurrent : it;
 
     describe('resources that are deleted', () => {
-      const cells = local.flatMap((row) => policies.map((policy) => ({ ...row, row, policy })));
+      // Delete is the policy under which the operator and the garbage collector compete for the same objects.
+      const selected = selection === 'all' ? policies : (['Delete'] as const);
+      const cells = local.flatMap((row) => selected.map((policy) => ({ ...row, row, policy })));
       test.each(cells)('$how with $policy leave what the table says, and take it back', async ({ row, policy }) => {
         const one = await side(policy);
         await row.act(one.scene);
@@ -141,7 +144,7 @@ export function deletionScenarios(
       });
     });
 
-    describe.each(global)('resources that are deleted $how', (row) => {
+    describe.each(selection === 'all' ? global : [])('resources that are deleted $how', (row) => {
       let sides: readonly Side[];
       const of = (policy: Policy): Side => sides.find((one) => one.policy === policy)!;
       it('leave both clouds in peace until it is done', async () => {
@@ -205,7 +208,7 @@ async function isLeft(row: Row, { scene, policy, before }: Side): Promise<void> 
   }
   if (fate === 'all') {
     // Whatever would take it away, the garbage collector above all, has the time to.
-    await scene.bench.rest(2);
+    await scene.settle();
     expect(await standing(scene)).toEqual(before);
   } else {
     const kept = fate === 'data' ? before : { pods: {}, objects: {}, data: {} };
@@ -217,7 +220,7 @@ async function isLeft(row: Row, { scene, policy, before }: Side): Promise<void> 
     expect([objects, data]).toEqual([dataOf(kept), kept.data]);
   }
   const writes = await scene.bench.writes(scene.namespace);
-  expect(writes.some((write) => /^(create|patch) jobs?\/keystone-db-drop/i.test(write))).toBe(row.drops[policy]);
+  expect(writes.some((write) => /^(create|patch) Job\/keystone-db-drop/.test(write))).toBe(row.drops[policy]);
 }
 
 async function isTakenBack(row: Row, { scene, policy, before }: Side): Promise<void> {

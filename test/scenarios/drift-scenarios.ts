@@ -1,8 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import { at, keystoneJobs, type Scene } from './bench.ts';
+import { testsFor, type Selection } from './selection.ts';
 
 /** What others edit or delete is brought back. */
-export function driftScenarios(scene: () => Promise<Scene>): void {
+export function driftScenarios(scene: () => Promise<Scene>, selection: Selection): void {
+  const { it, itInSample } = testsFor(selection);
   describe('drift', () => {
     const damages: {
       what: string;
@@ -90,7 +92,7 @@ export function driftScenarios(scene: () => Promise<Scene>): void {
       },
     ];
 
-    it('repairs every child that is deleted or edited, without running a Job or making a key anew', async () => {
+    itInSample('repairs deleted and edited objects without rerunning a Job or regenerating a key', async () => {
       const it = await scene();
       await it.cloud();
       const jobs = await it.jobs();
@@ -143,7 +145,7 @@ export function driftScenarios(scene: () => Promise<Scene>): void {
       }
       await it.bench.crash();
       await it.ready('Keystone', 'keystone');
-      await it.bench.rest(3);
+      await it.settle();
       expect(await it.jobs()).toEqual(what === 'status' ? before : {});
       expect(await it.generated()).toEqual(secrets);
       expect(at(await it.need('Keystone', 'keystone'), 'status.state')).toBe('Ready');

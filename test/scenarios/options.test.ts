@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { namedCode, namesIn, refusedOptions } from '../../src/machines/parts/openstack/refused-options.ts';
 import { configFiles, listOf, optionsIn } from '../support/options.ts';
 
-/** Every option of every service, listed by the packages themselves; `npm run test:values -- options` compares. */
+/** All options of all services. `test/config-escaping/options.test.ts` compares this list with the packages. */
 const path = new URL('../config-escaping/options.txt', import.meta.url);
 const options = optionsIn(readFileSync(path, 'utf8'));
 

@@ -38,6 +38,7 @@ export async function sandboxBench(): Promise<Bench & { end(): void }> {
       }
     },
     rest: (seconds) => cloud.clock.advance(seconds * 1000),
+    settle: () => cloud.clock.advance(5000),
     fault: async (namespace, component, fault) => {
       const key = `${namespace}/${component}`;
       faults.get(key)?.();

@@ -1,12 +1,13 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { at, conditionOf, keystoneJobs, Scene, type Bench } from './bench.ts';
 import { changeScenarios } from './change-scenarios.ts';
 import { driftScenarios } from './drift-scenarios.ts';
 import { problemsOf } from './pods.ts';
+import { testsFor, type Selection } from './selection.ts';
 
 const folder = join(import.meta.dirname, '..', '..', 'samples');
 const isWhole = (file: string): boolean => file.startsWith('controlplane-');
@@ -18,7 +19,12 @@ const samples = [
 ];
 
 /** What must hold on any cluster. Written once; run on the sandbox and on a real kube-apiserver. */
-export function scenarios(name: string, open: () => Promise<Bench & { end(): void | Promise<void> }>): void {
+export function scenarios(
+  name: string,
+  open: () => Promise<Bench & { end(): void | Promise<void> }>,
+  selection: Selection = 'all',
+): void {
+  const { it, itInSample } = testsFor(selection);
   describe(name, () => {
     let bench: Awaited<ReturnType<typeof open>>;
     beforeAll(async () => void (bench = await open()), 120_000);
@@ -26,7 +32,7 @@ export function scenarios(name: string, open: () => Promise<Bench & { end(): voi
     const scene = async (): Promise<Scene> => new Scene(bench, await bench.namespace());
 
     describe('bring-up', () => {
-      it('brings a MariaDB, a Memcached and a Keystone to Ready with every child of the contract', async () => {
+      itInSample('creates the documented objects for a MariaDB, a Memcached and a Keystone', async () => {
         const it = await scene();
         await it.cloud();
         const names = async (kind: string) => (await it.list(kind)).map((object) => object.metadata.name).sort();
@@ -65,11 +71,11 @@ export function scenarios(name: string, open: () => Promise<Bench & { end(): voi
       it('writes nothing in rest, and nothing after a crash', async () => {
         const it = await scene();
         await it.cloud();
-        await bench.rest(2);
+        await it.settle();
         const before = [...(await bench.writes(it.namespace))];
-        await bench.rest(5);
+        await it.settle();
         await bench.crash();
-        await bench.rest(5);
+        await it.settle();
         expect((await bench.writes(it.namespace)).slice(before.length)).toEqual([]);
       });
 
@@ -98,7 +104,7 @@ export function scenarios(name: string, open: () => Promise<Bench & { end(): voi
     });
 
     describe('samples', () => {
-      it.each(samples)(
+      itInSample.each(selection === 'all' ? samples : samples.slice(-1))(
         'brings $name to Ready, with Pods that are restricted and lack nothing',
         async ({ files }) => {
           const it = await scene();
@@ -115,11 +121,11 @@ export function scenarios(name: string, open: () => Promise<Bench & { end(): voi
       );
     });
 
-    driftScenarios(scene);
-    changeScenarios(scene);
+    driftScenarios(scene, selection);
+    changeScenarios(scene, selection);
 
     describe('failure', () => {
-      it('names a Job that fails with its exit code and the end of its log, secrets replaced, and heals by itself', async () => {
+      itInSample('reports the exit code and the redacted log of a failed Job, and then recovers', async () => {
         const it = await scene();
         const log = 'cannot connect to mysql+pymysql://keystone:s3cretpassword@mariadb/keystone';
         await bench.fault(it.namespace, 'db-sync', { fail: { exitCode: 7, log } });
@@ -183,7 +189,7 @@ export function scenarios(name: string, open: () => Promise<Bench & { end(): voi
         await it.ready('Keystone', 'keystone');
       });
 
-      it('recovers a database whose image was wrong, though a StatefulSet waits for its broken Pod', async () => {
+      itInSample('recovers a MariaDB whose StatefulSet is blocked by a Pod with a wrong image', async () => {
         const it = await scene();
         await it.create('MariaDB', 'mariadb', { spec: { image: 'quay.io/openstack.kolla/mariadb:missing' } });
         await it.says('MariaDB', 'mariadb', 'Ready', 'ImagePull');
@@ -237,7 +243,7 @@ export function scenarios(name: string, open: () => Promise<Bench & { end(): voi
         expect(two).toContain('second__keystone');
       });
 
-      it('runs nothing on replaced data until a person accepts it, and then every Job once, for a copy may be older', async () => {
+      itInSample('reruns each Job on a replaced volume only after the data is accepted', async () => {
         const it = await scene();
         await it.cloud();
         const jobs = await it.jobs();
@@ -306,7 +312,7 @@ export function scenarios(name: string, open: () => Promise<Bench & { end(): voi
         expect(await it.get('PersistentVolumeClaim', 'data-mariadb-0')).toBeDefined();
       });
 
-      it('drops the database and removes everything with Delete, in any order', async () => {
+      itInSample('drops the database and removes everything with Delete, in any order', async () => {
         const it = await scene();
         const spec = { deletionPolicy: 'Delete' };
         await it.cloud({ mariadb: spec, memcached: spec, keystone: spec });
