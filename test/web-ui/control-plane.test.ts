@@ -15,7 +15,7 @@ beforeAll(async () => {
   stage.world.faults.begin(fault);
   await stage.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
   const isHeld = (): boolean => /^Neutron.*BackOff/.test(status().waitingFor ?? '') && status().progress === '8/9';
-  await until('all but Neutron is Ready', isHeld, 100_000);
+  await until('all but Neutron is Ready', isHeld);
 });
 afterAll(async () => {
   await stage.close();
@@ -56,10 +56,12 @@ it('the root cause is one click away, and when it is mended the page follows to 
   await page.goto(stage.url + path);
   await page.locator('#cause a').click();
   await page.waitForURL(/Neutron\/openstack\/cloud-neutron$/);
-  expect(await page.locator('#sentence').innerText()).toMatch(/^Deployment\/cloud-neutron-server: .*BackOff/);
+  // The reason alternates between ErrImagePull and ImagePullBackOff.
+  await page.locator('#sentence', { hasText: /Deployment\/cloud-neutron-server: .*BackOff/ }).waitFor();
   await page.goto(stage.url + path);
   stage.world.faults.end(fault);
-  await until('it is Ready', () => stateOf(stage.cr('OpenStackControlPlane', 'cloud')) === 'Ready', 60_000);
+  await until('it is Ready', () => stateOf(stage.cr('OpenStackControlPlane', 'cloud')) === 'Ready');
+  await page.locator('.diagram .here[data-state="Ready"]').waitFor();
   await page.locator('#services .card.done').nth(8).waitFor();
   expect(await page.locator('#services h2').innerText()).toContain('9 of 9 Ready');
   expect(await page.locator('#sentence').innerText()).toBe('it is Ready and waits for nothing');

@@ -11,10 +11,10 @@ beforeAll(async () => {
 afterAll(() => browser.close());
 
 it('A5, A6: a bring-up is followed live: each state as it comes, with no reload, focus and scroll kept', async () => {
-  const stage = await Stage.open(4);
+  const stage = await Stage.open();
   const { page, context, troubles } = await pageOn(browser, { viewport: { width: 900, height: 400 } });
   await stage.apply('Keystone');
-  await until('it is seen', () => stateOf(stage.cr('Keystone')) !== undefined);
+  await until('Keystone waits for its database', () => stateOf(stage.cr('Keystone')) === 'SecretsReady');
   await page.goto(stage.url + keystone);
   await page.evaluate(() => {
     const seen: string[] = [];
@@ -32,8 +32,11 @@ it('A5, A6: a bring-up is followed live: each state as it comes, with no reload,
     window.scrollTo(0, 150);
     document.querySelector<HTMLElement>('a[href$="/whatif"]')!.focus({ preventScroll: true });
   });
-  // It waits for them until somebody looks.
+  // Hold the bring-up in one intermediate state until the page shows it.
+  stage.world.faults.begin('job-hang:db-sync');
   for (const kind of ['MariaDB', 'Memcached']) await stage.apply(kind);
+  await page.locator('.diagram .here[data-state="DBCreated"]').waitFor();
+  stage.world.faults.end('job-hang:db-sync');
   await until('it is Ready', () => stateOf(stage.cr('Keystone')) === 'Ready');
   await page.locator('.diagram .here[data-state="Ready"]').waitFor();
   const after = await page.evaluate(() => ({
@@ -91,13 +94,18 @@ it('A9: the next try is counted down, and its number is the one of the status', 
   stage.world.faults.begin('job-fail:db-sync');
   for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await stage.apply(kind);
   type Machine = { attempts?: Record<string, { failures: number }>; retryAt?: string };
-  const machine = (): Machine => (stage.cr('Keystone')?.['status'] as { machine?: Machine } | undefined)?.machine ?? {};
-  await until('it has failed', () => machine().retryAt !== undefined);
+  const { view } = stage.operator;
+  const machine = (): Machine => {
+    const cached = view.kinds.flatMap((kind) => view.all(kind)).find(({ kind }) => kind === 'Keystone');
+    return (cached?.['status'] as { machine?: Machine } | undefined)?.machine ?? {};
+  };
+  await until('a retry is scheduled', () => machine().retryAt !== undefined);
+  stage.freeze();
   await page.goto(stage.url + keystone);
-  const left = async (): Promise<string> => (await page.locator('time[data-until]').textContent()) ?? '';
-  await until('it is counted', async () => /^in \d+ s$/.test(await left()));
-  const first = Number(/\d+/.exec(await left())?.[0]);
-  await until('it counts down', async () => Number(/\d+/.exec(await left())?.[0] ?? first) < first);
+  for (const seconds of [9, 4]) {
+    await page.clock.setFixedTime(Date.parse(machine().retryAt ?? '') - seconds * 1000);
+    await page.locator('time[data-until]', { hasText: `in ${seconds} s` }).waitFor();
+  }
   expect(await page.locator('main').innerText()).toContain(
     `Failed tries: ${machine().attempts?.['db-sync']?.failures}`,
   );
@@ -112,11 +120,11 @@ it('A10: a server that goes away is said to be, and nothing is lost when it come
   await page.goto(`${stage.url}/instances`);
   await page.locator('#live', { hasText: 'live' }).waitFor();
   const port = await stage.closeHttp();
-  await page.locator('#stale', { hasText: 'Live updates are lost' }).waitFor({ timeout: 30_000 });
+  await page.locator('#stale', { hasText: 'Live updates are lost' }).waitFor();
   await stage.apply('Memcached', 'meanwhile');
   await until('it is Ready', () => stateOf(stage.cr('Memcached', 'meanwhile')) === 'Ready');
   await stage.openHttp(port, true);
-  await page.locator('tr', { hasText: 'Memcached/meanwhile' }).waitFor({ timeout: 30_000 });
+  await page.locator('tr', { hasText: 'Memcached/meanwhile' }).waitFor();
   await page.locator('#stale').waitFor({ state: 'hidden' });
   await stage.apply('Memcached', 'later');
   await page.locator('tr', { hasText: 'Memcached/later' }).waitFor();

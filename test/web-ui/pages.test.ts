@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { Browser } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { everything } from '../../src/web/access/access.ts';
 import { mermaidScript } from './mermaid.ts';
 import { axe, crowd, openBrowser, pageOn, serve, Stage, stateOf, until } from './stage.ts';
@@ -143,18 +143,18 @@ it('A11: replay ends where the resource is, and each step back shows the state o
 
 it('A12: to ask what if writes nothing', async () => {
   const { page, context } = await pageOn(browser);
-  await until('all is quiet', async () => {
-    const before = stage.world.api.store.version;
-    await new Promise((resolve) => setTimeout(resolve, 300));
-    return stage.world.api.store.version === before;
-  });
-  const before = stage.world.api.store.version;
-  await page.goto(`${stage.url}${keystone}/whatif`);
+  // Nothing else writes to a frozen cluster.
+  const frozen = await Stage.open();
+  onTestFinished(() => frozen.close());
+  await frozen.bringUp();
+  frozen.freeze();
+  const before = frozen.world.api.store.version;
+  await page.goto(`${frozen.url}${keystone}/whatif`);
   await page.locator('textarea').fill('image: quay.io/openstack.kolla/keystone:new');
   await page.locator('form button').click();
   await page.getByText('Job/keystone-db-sync', { exact: false }).first().waitFor();
   expect(await page.locator('.card').first().textContent()).toContain('DBCreated');
-  expect(stage.world.api.store.version).toBe(before);
+  expect(frozen.world.api.store.version).toBe(before);
   await context.close();
 });
 

@@ -1,4 +1,4 @@
-/** Takes the pictures of the documentation: `node test/web-ui/run.ts [FOLDER]`; docs/pictures unless said otherwise. */
+/** Takes the screenshots for the documentation: `npx node test/web-ui/run.ts [FOLDER]`. Defaults to docs/pictures. */
 import { join } from 'node:path';
 import type { KubeObject } from '../../src/kube/object.ts';
 import { openBrowser, pageOn, Stage, stateOf, until } from './stage.ts';
@@ -20,14 +20,10 @@ async function shoot(name: string, path: string, colorScheme: 'light' | 'dark', 
 try {
   stage.world.faults.begin('image-missing:cloud-neutron-server');
   await stage.apply('OpenStackControlPlane', 'cloud', cloud);
-  await until(
-    'all but Neutron is Ready',
-    () => {
-      const { waitingFor = '', progress } = statusOf(stage.cr('OpenStackControlPlane', 'cloud'));
-      return /^Neutron.*BackOff/.test(waitingFor) && progress === '8/9';
-    },
-    100_000,
-  );
+  await until('all but Neutron is Ready', () => {
+    const { waitingFor = '', progress } = statusOf(stage.cr('OpenStackControlPlane', 'cloud'));
+    return /^Neutron.*BackOff/.test(waitingFor) && progress === '8/9';
+  });
   await shoot('control-plane', '/instances/OpenStackControlPlane/openstack/cloud', 'light', 900);
   stage.world.faults.begin('image-missing:cloud-keystone-db-sync');
   const image = 'quay.io/openstack.kolla/keystone:2026.1-next';

@@ -138,7 +138,7 @@ it.each(causes)(
       await hold(stage);
       const status = (): string =>
         (stage.cr(kind, name)?.['status'] as { waitingFor?: string } | undefined)?.waitingFor ?? '';
-      await until(`it waits for ${String(cause)}, not for: ${status()}`, () => cause.test(status()), 90_000);
+      await until(`it waits for ${String(cause)}, not for: ${status()}`, () => cause.test(status()));
       const path = `/instances/${kind}/openstack/${name}`;
       await page.goto(stage.url + path);
       const said = async (): Promise<string[]> => {

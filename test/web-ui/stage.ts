@@ -21,6 +21,9 @@ import { silent } from '../support/cloud.ts';
 const chromiumPath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 const folder = join(import.meta.dirname, '..', '..', 'visualizations');
 
+/** Stops a wait whose condition never becomes true. */
+const waitLimitMs = 120_000;
+
 export async function openBrowser(): Promise<Browser> {
   if (!existsSync(chromiumPath))
     throw new Error(`there is no ${chromiumPath}; apt-get install chromium, or set CHROMIUM`);
@@ -40,10 +43,8 @@ export async function pageOn(
     acceptDownloads: true,
     ...options,
   });
-  // Not subject to the page's CSP, as a tag with the script would be.
-  await context.addInitScript({ content: axeCore.source });
   const page = await context.newPage();
-  page.setDefaultTimeout(60_000);
+  page.setDefaultTimeout(waitLimitMs);
   const troubles: string[] = [];
   page.on('console', (message) => {
     if (['error', 'warning'].includes(message.type())) troubles.push(message.text());
@@ -58,6 +59,8 @@ export async function pageOn(
 
 /** axe-core's findings, in a line each. */
 export async function axe(page: Page): Promise<string[]> {
+  // The page's CSP blocks script tags, but not evaluated code.
+  await page.evaluate(axeCore.source);
   return page.evaluate(async () => {
     const { axe } = globalThis as unknown as {
       axe: { run: () => Promise<{ violations: { id: string; nodes: { html: string; failureSummary?: string }[] }[] }> };
@@ -85,8 +88,8 @@ export class Stage {
     this.#pages = pages;
   }
 
-  static async open(speed = 20): Promise<Stage> {
-    const world = startWorld({ clock: systemClock, random: systemRandom, delays: 'real-looking', speed: () => speed });
+  static async open(): Promise<Stage> {
+    const world = startWorld({ clock: systemClock, random: systemRandom, delays: 'real-looking', speed: () => 20 });
     const admin = world.client({ manager: 'kubectl' });
     for (const name of ['openstack', 'operator'])
       await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
@@ -157,10 +160,15 @@ export class Stage {
     this.#pages = served.pages;
   }
 
-  async close(): Promise<void> {
-    await this.closeHttp();
+  /** Stops the operator and the controllers. The web UI keeps serving the last cached state. */
+  freeze(): void {
     this.operator.kill();
     this.world.stop();
+  }
+
+  async close(): Promise<void> {
+    await this.closeHttp();
+    this.freeze();
   }
 }
 
@@ -245,8 +253,8 @@ export function stateOf(cr: KubeObject | undefined): string | undefined {
   return (cr?.['status'] as { machine?: { state?: string } } | undefined)?.machine?.state;
 }
 
-export async function until(what: string, holds: () => boolean | Promise<boolean>, limitMs = 60_000): Promise<void> {
-  const last = Date.now() + limitMs;
+export async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+  const last = Date.now() + waitLimitMs;
   while (!(await holds())) {
     if (Date.now() > last) throw new Error(`it never came that ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
