@@ -31,9 +31,9 @@ const unit: ProjectOptions[] = [
 const sim: ProjectOptions[] = [
   {
     name: 'sim',
-    include: ['test/**/*.sim.test.ts', 'test/simulation/**/*.test.ts'],
-    exclude: ['**/*.mutation.test.ts'],
-    ...timeout(15),
+    include: ['test/**/*.sim.test.ts'],
+    isolate: false,
+    ...timeout(30),
   },
 ];
 
@@ -60,6 +60,7 @@ const integration: ProjectOptions[] = [
     ...testFiles('manifest-scans', { nightlyOnly: ['health', 'scan'] }),
     ...timeout(15),
   },
+  { name: 'integration:model', include: ['test/model/**/*.integration.test.ts'], ...timeout(30) },
   { name: 'integration:operator-upgrade', include: ['test/operator-upgrade/**/*.test.ts'], ...timeout(15) },
   // This project is last because its clusters keep running until Vitest exits.
   {

@@ -87,7 +87,7 @@ def search(seeds, trace):
         longest = max(longest, world.longest)
         if wrong:
             failed += 1
-            print(f'seed {seed}: {wrong}\n  again: npm run test:members -- --seed {seed} --runs 1 --trace', flush=True)
+            print(f'seed {seed}: {wrong}\n  Replay: python3 -B test/galera-sim/simulate.py --seed {seed} --runs 1 --trace', flush=True)
     print(f'{time.time() - began:.0f} s; two were written to for {longest:.1f} s at most')
     return len(seeds) - failed, failed
 

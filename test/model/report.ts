@@ -6,6 +6,7 @@ import { arrowName, describeArrow, modelOf, type Path } from './graph.ts';
 import type { Means } from './means.ts';
 import { replay, type Replay } from './replay.ts';
 import { kindOf, peersOf, referrerOf } from './specs.ts';
+import { reviewedUnreachable } from './unreachable.ts';
 
 export interface ModelReport {
   readonly kind: string;
@@ -17,8 +18,8 @@ export interface ModelReport {
   /** Arrows that only a status put back led to, and those that nothing leads to; each with the reason. */
   readonly restored: readonly string[];
   readonly unreachable: readonly string[];
-  /** Arrows that should have been followed and were not. */
-  readonly uncovered: readonly string[];
+  /** Transitions that were not taken and are not in the reviewed list, and stale entries of that list. */
+  readonly coverageErrors: readonly string[];
   readonly failures: readonly string[];
   /** Arrows, as `from>to`, that a change of the facts led to, and those that only a status put back did. */
   readonly walked: { readonly byFacts: readonly string[]; readonly restored: readonly string[] };
@@ -43,6 +44,10 @@ export interface ModelOptions {
   readonly arrowsOnly?: boolean;
   /** What its resource says besides. */
   readonly spec?: object;
+  /** Replays one in this many paths. Defaults to 1. Transitions on the other paths need not be taken. */
+  readonly every?: number;
+  /** Transitions, as `from → to`, that have no path. Defaults to the kind's entry in `reviewedUnreachable`. */
+  readonly unreachable?: readonly string[];
 }
 
 /**
@@ -50,14 +55,17 @@ export interface ModelOptions {
  * least once. Needs nothing but the declaration.
  */
 export async function testModel(kind: Kind, options: ModelOptions): Promise<ModelReport> {
-  const { kinds, open, atATime = 1, arrowsOnly = false, spec = {} } = options;
+  const { kinds, open, atATime = 1, arrowsOnly = false, spec = {}, every = 1 } = options;
+  const { unreachable = reviewedUnreachable[kind.declaration.kind] ?? [] } = options;
   const involved = [...closure(kind, kinds), referrerOf(kind)];
   const disturbances = disturbancesOf(kind, kinds);
   const model = modelOf(kind, disturbances);
   const subject = { kind, disturbances, spec };
   const replays: Replay[] = [];
+  const skipped: Path[] = [];
   const walk = async (routes: readonly Route[]): Promise<void> => {
-    const rest = routes.values();
+    skipped.push(...routes.filter((_, index) => index % every !== 0).map(({ path }) => path));
+    const rest = routes.filter((_, index) => index % every === 0).values();
     const walkSome = async (): Promise<void> => {
       for (const { path, favourite } of rest)
         replays.push(await replay(subject, path, await open(involved), favourite));
@@ -82,8 +90,10 @@ export async function testModel(kind: Kind, options: ModelOptions): Promise<Mode
     model.missing
       .filter(({ arrow }) => !covered.has(arrowName(arrow)) && restored.has(arrowName(arrow)) === isRestored)
       .map(({ arrow, reason }) => `${describeArrow(arrow)}: ${reason}`);
-  const excused = new Set(model.missing.map(({ arrow }) => arrowName(arrow)));
-  const promised = new Set(model.restored.flatMap(({ legs }) => legs.flatMap(({ crosses }) => crosses.map(arrowName))));
+  const taken = new Set([...covered, ...restored]);
+  const reachable = new Set([...taken, ...transitionsOn([...model.paths, ...model.restored])]);
+  const accountedFor = new Set([...taken, ...transitionsOn(skipped), ...unreachable]);
+  const existing = new Set(model.arrows.map(arrowName));
   return {
     kind: kind.declaration.kind,
     paths: replays.length,
@@ -92,10 +102,14 @@ export async function testModel(kind: Kind, options: ModelOptions): Promise<Mode
     covered: model.arrows.filter((arrow) => covered.has(arrowName(arrow))).length,
     restored: lacking(true),
     unreachable: lacking(false),
-    uncovered: model.arrows
-      .filter((arrow) => !covered.has(arrowName(arrow)) && !restored.has(arrowName(arrow)))
-      .filter((arrow) => !excused.has(arrowName(arrow)) || promised.has(arrowName(arrow)))
-      .map(describeArrow),
+    coverageErrors: [
+      ...model.arrows
+        .filter((arrow) => !accountedFor.has(arrowName(arrow)))
+        .map((arrow) => `${describeArrow(arrow)} was not taken and is not listed as unreachable`),
+      ...unreachable
+        .filter((name) => reachable.has(name) || !existing.has(name))
+        .map((name) => `${name} is listed as unreachable, but it is reachable or does not exist`),
+    ],
     failures: replays.flatMap(({ failure }) => failure ?? []),
     means: { used: new Set(replays.flatMap((one) => one.used)).size, all: usable.length },
     impossible: disturbances.impossible,
@@ -106,6 +120,10 @@ export async function testModel(kind: Kind, options: ModelOptions): Promise<Mode
       ),
     },
   };
+}
+
+function transitionsOn(paths: readonly Path[]): string[] {
+  return paths.flatMap(({ legs }) => legs.flatMap(({ crosses }) => crosses.map(arrowName)));
 }
 
 function placesOf(arrows: readonly Crossed[]): string[] {

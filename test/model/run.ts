@@ -1,6 +1,7 @@
 /**
- * `npm run test:model [-- kind…]`: every path of each kind's machine, replayed as disturbances of a cluster in this
- * process; with `--all-but` of those that are not named; with `--arrows` each change of a fact in one way only; with `--members` those that may be clusters, as such of three; with `--write` the web view's coverage is written; with `--real` of a real API server with controllers and simulated nodes, which is started for it.
+ * Replays the model tests of some kinds, and updates visualizations/coverage.json. See docs/model-testing.md.
+ *
+ * Usage: npx node test/model/run.ts [KIND...] [--arrows] [--every N] [--members] [--real] [--verbose] [--write]
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,11 +14,12 @@ import { startRealCluster } from '../support/real-cluster.ts';
 import { sandbox } from './cluster.ts';
 import { onRealCluster } from './kwok.ts';
 import { testModel } from './report.ts';
+import { clusterSpec } from './specs.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    'all-but': { type: 'boolean', default: false },
+    every: { type: 'string', default: '1' },
     verbose: { type: 'boolean', default: false },
     arrows: { type: 'boolean', default: false },
     members: { type: 'boolean', default: false },
@@ -31,11 +33,15 @@ if (unknown.length > 0) {
   console.error(`no kind ${unknown.join(', ')}; there are ${names.join(', ')}`);
   process.exit(2);
 }
+const every = Number(values.every);
+if (values.write && (every !== 1 || values.members)) {
+  console.error('--write cannot be combined with --every or --members');
+  process.exit(2);
+}
 const chosen = kinds.filter(
   ({ declaration: { kind } }) =>
     (!values.members || kind in clusterOf) &&
-    (positionals.length === 0 ||
-      positionals.some((name) => name.toLowerCase() === kind.toLowerCase()) !== values['all-but']),
+    (positionals.length === 0 || positionals.some((name) => name.toLowerCase() === kind.toLowerCase())),
 );
 const real = values.real ? startRealCluster('test-model', { nodes: 3 }) : undefined;
 const world = real === undefined ? { open: sandbox } : { open: await onRealCluster(real), atATime: 6 };
@@ -43,9 +49,8 @@ const coverage: Record<string, Coverage> = {};
 let passed = 0;
 let failed = 0;
 for (const kind of chosen) {
-  // Wherever there is room: the node may be the only one.
-  const spec = values.members ? { ...clusterOf[kind.declaration.kind]?.(3), spread: 'Preferred' } : {};
-  const report = await testModel(kind, { kinds, ...world, arrowsOnly: values.arrows, spec });
+  const spec = values.members ? clusterSpec(kind) : {};
+  const report = await testModel(kind, { kinds, ...world, arrowsOnly: values.arrows, every, spec });
   const list = (title: string, lines: readonly string[]) => lines.forEach((line) => console.log(`  ${title}: ${line}`));
   console.log(
     `${report.kind}: ${report.paths} paths, ${report.events} events, ${report.means.used} of ${report.means.all} disturbances, ` +
@@ -54,14 +59,14 @@ for (const kind of chosen) {
   list('only from a status put back', report.restored);
   list('not reachable', report.unreachable);
   if (values.verbose) list('no disturbance', report.impossible);
-  list('NOT COVERED', report.uncovered);
+  list('NOT COVERED', report.coverageErrors);
   list('FAILED', report.failures);
   const { hash } = graphOf(kind);
   coverage[report.kind] = { hash, arrows: report.arrows, ...report.walked };
   passed += report.paths - report.failures.length;
-  failed += report.failures.length + report.uncovered.length;
+  failed += report.failures.length + report.coverageErrors.length;
 }
-if (values.write && !values.members && failed === 0) {
+if (values.write && failed === 0) {
   const file = join(diagramFolder(), 'coverage.json');
   const known = JSON.parse(readFileSync(file, 'utf8')) as Record<string, Coverage>;
   const all = names.flatMap((name) => {

@@ -7,6 +7,7 @@ import type { Child } from '../../src/machines/engine/child.ts';
 import { defineKind, type Kind } from '../../src/machines/engine/kind.ts';
 import { GROUP, VERSION } from '../../src/machines/engine/resource.ts';
 import { parse } from '../../src/runtime/loop/world.ts';
+import { clusterOf } from '../support/clusters.ts';
 import { barrenScope } from './observed.ts';
 
 type Spec = Readonly<Record<string, unknown>>;
@@ -121,4 +122,9 @@ export function referrerOf(kind: Kind): Kind {
     },
     { version: 1, uses: { target: { kind: kind.declaration.kind, ref: (spec) => spec.target } }, steps: {} },
   );
+}
+
+/** Returns the spec of a cluster with three members, which may share a node. */
+export function clusterSpec(kind: Kind): object {
+  return { ...clusterOf[kind.declaration.kind]?.(3), spread: 'Preferred' };
 }

@@ -1,4 +1,5 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
+import { checkpointFields, existence, fields, jobRuns, recreations } from './may-differ.ts';
 import { at } from './truth.ts';
 import type { Stage, Workload } from './workload.ts';
 import { common, isAtWork, type Cast } from './workloads.ts';
@@ -89,13 +90,24 @@ function deleted(name: string, spec: object): Workload {
 const child = (stage: Stage, kind: string, name: string): KubeObject | undefined =>
   stage.find(stage.typeOf(kind), `cloud-${name}`);
 
+const placementJobs = ['db-create', 'db-sync', 'endpoint-create', 'endpoint-remove'];
+const placementSecrets = ['Secret/placement-db-password', 'Secret/placement-service-password'];
+
 const special: readonly Workload[] = [
   whole('bring-up', { story: risen }),
   asked('upgrade', { keystone: { image: 'quay.io/openstack.kolla/keystone:2026.1-newer' } }),
   asked('another release', { release: '2026.2' }),
   whole('another release, and back', {
-    // Which services had got there, and which schemas, is up to the weather.
-    free: /cloud-(keystone|glance|placement|neutron|nova)/,
+    // The rollback can overlap with the upgrade, so the number of spec changes varies.
+    isRestless: true,
+    // The rollback starts when it is Placement's turn, so Placement may or may not have migrated its schema.
+    mayDiffer: {
+      always: [
+        ...jobRuns('cloud-placement-db-sync'),
+        ...checkpointFields('Placement', 'cloud-placement', 'answers.db-sync', 'jobs.db-sync'),
+        ...fields('Placement/cloud-placement', 'status.conditions.DBSynced.message'),
+      ],
+    },
     before: risen,
     story: async (stage) => {
       await stage.patch(controlPlane, 'cloud', { spec: { release: '2026.2' } });
@@ -117,7 +129,13 @@ const special: readonly Workload[] = [
     // Who has not heard that the first network is gone tells Neutron of it once more, before the new one.
     isRestless: true,
     // A late apply names the other network once more, and the finished Job is cleared away for it. None may run for it.
-    freeIfLate: /^deleted .*-ovn-sync$|-ovn-sync is missing at the end$/,
+    mayDiffer: {
+      afterLateWrite: [
+        'deleted Job/cloud/cloud-neutron-ovn-sync',
+        'deleted a Pod of Job/cloud-neutron-ovn-sync',
+        ...existence('Job/cloud-neutron-ovn-sync'),
+      ],
+    },
     before: async (stage) => {
       await stage.apply('OVNNetwork', 'shared');
       await risen(stage);
@@ -189,8 +207,15 @@ const special: readonly Workload[] = [
   {
     name: 'placement deletion on the way',
     kinds: placement.kinds,
-    // How far it came is up to the weather.
-    loose: /placement/,
+    mayDiffer: {
+      // The bring-up continues until the operator observes the deletion.
+      inRandomRuns: [
+        ...jobRuns(...placementJobs.map((id) => `placement-${id}`)),
+        ...recreations('Deployment/placement-api', 'Service/placement-api'),
+      ],
+      // A create that arrives after the deletion has finished leaves a Secret, because data has no owner reference.
+      afterLateWrite: [...recreations(...placementSecrets), ...existence(...placementSecrets)],
+    },
     before: async (stage) => common(placement)[0]?.before?.(stage),
     story: async (stage) => {
       await stage.apply('Placement', 'placement', { deletionPolicy: 'Delete' });
@@ -226,8 +251,6 @@ const betweenImages: Workload = {
 const comesAndGoes: Workload = {
   name: 'nova compute that comes and goes',
   kinds: nova.kinds,
-  // Whether Nova was told to forget it before it was back is up to the weather.
-  free: /nova/,
   before: async (stage) => {
     await common(nova)[1]?.before?.(stage);
     await stage.patch('Nova', 'nova', { spec: { computeReplicas: 2 } });

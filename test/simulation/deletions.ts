@@ -1,4 +1,5 @@
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
+import { jobRuns, recreations } from './may-differ.ts';
 import type { Propagation, Stage, Workload } from './workload.ts';
 import type { Cast } from './workloads.ts';
 
@@ -37,6 +38,17 @@ const jobsOf = (stage: Stage): string =>
     .sort()
     .join();
 
+/** Entries for `mayDiffer` for the objects that a foreground deletion removes, by kind. */
+const ownedObjects: Readonly<Record<string, readonly string[]>> = {
+  Memcached: recreations('Deployment/memcached', 'Service/memcached'),
+  MariaDB: recreations('StatefulSet/mariadb', 'Service/mariadb', 'Secret/mariadb-config'),
+  Keystone: [
+    ...recreations('Deployment/keystone-api', 'Service/keystone-api', 'Secret/keystone-config'),
+    // This Job runs only if the garbage collector finishes before the operator reaches its clean-up step.
+    ...jobRuns('keystone-db-drop'),
+  ],
+};
+
 interface Way {
   readonly propagation: Propagation;
   readonly deletionPolicy: 'Retain' | 'Delete';
@@ -52,9 +64,7 @@ export function deletedAndBack(cast: Cast, { propagation, deletionPolicy, isUnse
     name: `${kind.toLowerCase()} deletion, ${propagation}, ${deletionPolicy}, and back${isUnseen ? ', the operator dead' : ''}`,
     kinds,
     // What the garbage collector takes is made again until the operator has heard why it goes.
-    ...(propagation === 'Foreground'
-      ? { loose: /^(created|deleted) (?!.*-password|.*-keys|PersistentVolumeClaim)/ }
-      : {}),
+    mayDiffer: { inRandomRuns: propagation === 'Foreground' ? (ownedObjects[kind] ?? []) : [] },
     before: async (stage) => {
       for (const resource of resources) {
         const [kindOf = '', nameOf = ''] = resource.split('/');

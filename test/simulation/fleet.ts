@@ -128,6 +128,11 @@ export class Fleet {
       identity: process.identity,
       ownNamespace: namespace,
       log,
+      hooks: {
+        wentBack: () => {
+          if (network.epoch === 0) onBroken('the operator reports an etcd restore, but etcd was not restored');
+        },
+      },
     }).then(
       (operator) => {
         rewind = operator.rewind;

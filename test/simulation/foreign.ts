@@ -1,4 +1,5 @@
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
+import { revertCounters } from './may-differ.ts';
 import type { Meddling, Stage, Workload } from './workload.ts';
 
 /** People and programs that write to what is ours, and another operator that thinks the same of it. */
@@ -47,7 +48,7 @@ async function up(stage: Stage): Promise<void> {
 const writers: Workload = {
   name: 'keystone upgrade among foreign writers',
   kinds,
-  free: /^(created|deleted) |^Job\//,
+  mayDiffer: { inRandomRuns: revertCounters(...touched.map(([type, name]) => `${type.kind}/${name}`)) },
   isRestless: true,
   meddling: [
     ...touched.flatMap(([type, name]) => strips.map((strip) => harmed(type, name, strip))),

@@ -2,6 +2,7 @@ import { Builtin } from '../../src/kube/object.ts';
 import { clusterOf } from '../support/clusters.ts';
 import { everyKind, risen } from './clouds.ts';
 import { answers } from './invariants/members.ts';
+import { fields } from './may-differ.ts';
 import { knownMs } from './truth.ts';
 import type { Meddling, Stage, Workload } from './workload.ts';
 import { common, newer, type Cast } from './workloads.ts';
@@ -15,13 +16,15 @@ interface Cluster extends Cast {
   readonly of: (members: number) => object;
   /** The field that asks for larger volumes. */
   readonly storage: string;
+  /** Entries for `mayDiffer` when scaling up is reverted as soon as `set` has a second member. */
+  readonly mayGrowBeforeRollback: readonly string[];
 }
 
 function cluster(kind: string, name: string, rest: Partial<Cluster> = {}): Cluster {
   const of = clusterOf[kind]!;
   const change = { spec: { resources: { limits: { memory: '1Gi' } } } };
   const cast = { kind, name, kinds: [kind], resources: [`${kind}/${name}`], spec: of(3), change };
-  return { ...cast, of, set: name, storage: 'storage', ...rest };
+  return { ...cast, of, set: name, storage: 'storage', mayGrowBeforeRollback: [], ...rest };
 }
 
 const clusters: readonly Cluster[] = [
@@ -30,6 +33,12 @@ const clusters: readonly Cluster[] = [
   cluster('OVNNetwork', 'ovn', {
     set: 'ovn-nb-db',
     storage: 'dbStorage',
+    // The southbound database scales independently, so its additional volumes may not have been recorded yet.
+    mayGrowBeforeRollback: fields(
+      'OVNNetwork/ovn',
+      'status.machine.record.volumes.sb-db-data-1',
+      'status.machine.record.volumes.sb-db-data-2',
+    ),
     newer: 'quay.io/openstack.kolla/ovn-nb-db-server:2026.1-newer',
   }),
 ];
@@ -73,8 +82,8 @@ function storiesOf(one: Cluster): Workload[] {
         await stage.until('there is another member', () => stage.find(Builtin.Pod, `${set}-1`) !== undefined);
         await write(stage, of(1));
       }),
-      // What is left of it depends on how far it has come by then.
-      free: /./,
+      isRestless: true,
+      mayDiffer: { always: one.mayGrowBeforeRollback },
     },
     tell('shrinking while one is away', of(3), async (stage) => {
       const end = await lost(stage);

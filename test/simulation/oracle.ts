@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { type KubeObject, type ResourceType, Builtin } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
 import type { SandboxApi } from '../../src/sandbox/api/api.ts';
@@ -79,8 +80,6 @@ function textOf(api: SandboxApi, object: KubeObject, secrets: ReadonlyMap<string
     text
       .replaceAll(/[0-9a-f]{8}:[0-9a-f]{32}/g, '<digest>')
       .replaceAll(/\d{4}-\d\d-\d\dT[0-9:.]+Z/g, '<time>')
-      // That Pods were refused for a while is no other end.
-      .replaceAll(/"openstack\.k8s\.io\/asked-again":"<time>",?/g, '')
       .replaceAll(/pvc-[0-9a-f-]{36}/g, '<volume>')
       .replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, (uid) => nameOfUid(api, uid))
       // The Job that made a database may have been followed by another one since.
@@ -103,7 +102,9 @@ function withoutGenerations(object: KubeObject): KubeObject {
 /** Equal objects give equal text, whatever order their fields came in. */
 function sorted(_: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+  // This annotation only records that Pod creation was rejected for a while.
+  const fields = Object.entries(value).filter(([name]) => name !== Annotation.askedAgain);
+  return Object.fromEntries(fields.sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 function nameOfUid(api: SandboxApi, uid: string): string {
@@ -129,26 +130,49 @@ function decode(secret: KubeObject, secrets: ReadonlyMap<string, string>): void 
   secret['data'] = Object.fromEntries(data) as Record<string, string>;
 }
 
-/** What differs between the undisturbed run and this one; nothing if all is well. */
-export function differences(calm: Outcome, run: Outcome, isExcused: (what: string) => boolean): string[] {
-  const found: string[] = [];
-  for (const key of new Set([...calm.state.keys(), ...run.state.keys()])) {
-    const [wanted, got] = [calm.state.get(key), run.state.get(key)];
-    if (wanted === got) continue;
-    if (got === undefined) found.push(`${key} is missing at the end`);
-    else if (wanted === undefined) found.push(`${key} is left at the end`);
-    else found.push(`${key} ends otherwise: ${firstDifference(wanted, got)}`);
-  }
-  for (const what of new Set([...calm.counts.keys(), ...run.counts.keys()])) {
-    const [wanted = 0, got = 0] = [calm.counts.get(what), run.counts.get(what)];
-    if (wanted !== got && !isExcused(what)) found.push(`${what} ${got} times, undisturbed ${wanted}`);
-  }
-  return found.filter((what) => !isExcused(what));
+/** One difference between a run and the fault-free run of the same workload. */
+export interface Difference {
+  /**
+   * Identifies the difference in one of three forms:
+   *
+   * - `created Job/cloud/nova-db-sync`, `deleted a Pod of Job/nova-db-sync`: a count differs.
+   * - `Job/cloud/nova-db-sync exists`: only one of the runs ends with the object.
+   * - `Nova/cloud/nova status.release`: a field differs. The path continues into strings that contain a JSON object.
+   */
+  readonly id: string;
+  readonly expected: unknown;
+  readonly actual: unknown;
 }
 
-function firstDifference(a: string, b: string): string {
-  let place = 0;
-  while (a[place] === b[place]) place += 1;
-  const from = Math.max(0, place - 60);
-  return `…${b.slice(from, place + 80)}… instead of …${a.slice(from, place + 80)}…`;
+/** Compares the end state and the creation and deletion counts of a run with those of the fault-free run. */
+export function differences(baseline: Outcome, run: Outcome): Difference[] {
+  const found: Difference[] = [];
+  for (const key of new Set([...baseline.state.keys(), ...run.state.keys()])) {
+    const [expected, actual] = [baseline.state.get(key), run.state.get(key)];
+    if (expected === undefined || actual === undefined)
+      found.push({ id: `${key} exists`, expected: expected !== undefined, actual: actual !== undefined });
+    else found.push(...fieldDifferences(key, [], expected, actual));
+  }
+  for (const id of new Set([...baseline.counts.keys(), ...run.counts.keys()])) {
+    const [expected = 0, actual = 0] = [baseline.counts.get(id), run.counts.get(id)];
+    if (expected !== actual) found.push({ id, expected, actual });
+  }
+  return found;
+}
+
+function fieldDifferences(key: string, path: readonly string[], expected: unknown, actual: unknown): Difference[] {
+  if (isDeepStrictEqual(expected, actual)) return [];
+  const [left, right] = [fieldsOf(expected), fieldsOf(actual)];
+  const names = left === undefined || right === undefined ? [] : Object.keys({ ...left, ...right });
+  const nested = names.flatMap((name) => fieldDifferences(key, [...path, name], left?.[name], right?.[name]));
+  // Two values with equal fields can still differ in their order.
+  return nested.length > 0 ? nested : [{ id: `${key} ${path.join('.')}`, expected, actual }];
+}
+
+/** Returns the fields of an object, an array or a serialized object, or undefined. Conditions are keyed by type. */
+function fieldsOf(value: unknown): Record<string, unknown> | undefined {
+  if (typeof value === 'string' && value.startsWith('{"')) return JSON.parse(value) as Record<string, unknown>;
+  if (Array.isArray(value) && value.every((item) => at(item, 'lastTransitionTime') !== undefined))
+    return Object.fromEntries(value.map((condition) => [String(at(condition, 'type')), condition]));
+  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined;
 }

@@ -1,12 +1,9 @@
 import { seeded } from '../../src/sandbox/test-world.ts';
-import { type Calm, excuses } from './exhaustive.ts';
 import { eventFaults, pauseFaults, requestFaultsFor } from './faults.ts';
 import type { Defect } from './fleet.ts';
 import type { Weather } from './network.ts';
-import { differences } from './oracle.ts';
 import { simulate, type Report, type SimulationOptions } from './simulation.ts';
 import type { Meddling, Workload } from './workload.ts';
-import { workloads } from './workloads.ts';
 
 /** What a seed stands for: a workload, one process or two, and how bad the weather is. */
 export interface Schedule {
@@ -18,13 +15,8 @@ export interface Schedule {
   readonly meddling: readonly { readonly atMs: number; readonly what: Meddling }[];
 }
 
-export interface Verdict {
-  readonly report: Report;
-  readonly wrong: readonly string[];
-}
-
 /** The schedule of a seed; `among` narrows the workloads, and with it what a seed means. */
-export function scheduleOf(seed: number, among: readonly Workload[] = workloads): Schedule {
+export function scheduleOf(seed: number, among: readonly Workload[]): Schedule {
   const random = seeded(seed);
   const pick = <T>(list: readonly T[]): T => list[Math.floor(random.fraction() * list.length)]!;
   const workload = pick(among);
@@ -57,15 +49,14 @@ export function scheduleOf(seed: number, among: readonly Workload[] = workloads)
   };
 }
 
-/** Runs it; it has to end as the undisturbed run does. */
-export async function run(calm: Calm, schedule: Schedule, defect: Defect = {}): Promise<Verdict> {
-  const { seed, workload, weather, pair, meddling } = schedule;
+/** Runs a schedule, optionally on an operator with an injected bug. */
+export function runSchedule(
+  { seed, workload, weather, pair, meddling }: Schedule,
+  defect: Defect = {},
+): Promise<Report> {
   const meddle: SimulationOptions['meddle'] = (stage, after) => {
     // What is not there at that moment cannot be harmed.
     for (const { atMs, what } of meddling) after(atMs, () => what(stage).catch(() => undefined));
   };
-  const report = await simulate(workload, { seed, weather, size: pair ? 2 : 1, defect, meddle });
-  const different = differences(await calm.of(workload), report, excuses(workload, report));
-  const counted = different.filter((what) => workload.loose?.test(what) !== true);
-  return { report, wrong: [...report.breaches, ...counted] };
+  return simulate(workload, { seed, weather, size: pair ? 2 : 1, defect, meddle });
 }

@@ -1,10 +1,6 @@
-import type { KubeClient, WatchEvent } from '../../src/kube/client.ts';
-import { isApiError } from '../../src/kube/errors.ts';
-import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../../src/kube/object.ts';
-import { sleep, type Clock } from '../../src/kube/ports.ts';
+import { Builtin } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
-import { isNewer } from '../../src/runtime/caches/store.ts';
-import type { Bug } from './bug.ts';
+import { recreations } from './may-differ.ts';
 import type { Stage, Workload } from './workload.ts';
 
 const services = ['MariaDB', 'Memcached', 'Keystone'];
@@ -76,7 +72,7 @@ export const rewinds: readonly Workload[] = deeds.map(({ name, undone, wished })
   name: `keystone undone: ${name}`,
   kinds: services,
   // What was under way for a resource that never was is made for nobody, and collected.
-  loose: /(Service|Deployment)\/(cloud\/)?undone /,
+  mayDiffer: { inRandomRuns: recreations('Service/undone', 'Deployment/undone') },
   before: bringUp,
   story: async (stage) => {
     const putBack = stage.copy();
@@ -102,71 +98,3 @@ export const straight: readonly Workload[] = deeds.map(({ name, wished }) => ({
   before: bringUp,
   story: wished,
 }));
-
-/** Mistakes that show only when the cluster goes back in time. */
-export const plantedInTime: readonly Bug[] = [
-  { name: 'a version smaller than one before is believed to be old news', defect: { client: withoutThePast } },
-];
-
-/**
- * As if the operator went on from the last version whatever happens: a watch that breaks off is one that ended, one that
- * is silent has nothing to tell, and what is older than what was known before counts as that.
- */
-function withoutThePast(client: KubeClient, clock: Clock): KubeClient {
-  const known = new Map<string, string>();
-  let newest = '0';
-  const reached = (version: string): void => {
-    if (isNewer(version, newest)) newest = version;
-  };
-  const took = <T extends KubeObject>(object: T): T => {
-    const { uid = '', resourceVersion = '0' } = object.metadata;
-    const before = known.get(uid) ?? '0';
-    if (isNewer(before, resourceVersion)) {
-      return { ...object, metadata: { ...object.metadata, resourceVersion: before } };
-    }
-    known.set(uid, resourceVersion);
-    reached(resourceVersion);
-    return object;
-  };
-  return {
-    ...client,
-    get: async (type: ResourceType, ref: ObjectRef, options) => took(await client.get(type, ref, options)) as never,
-    apply: async (type, object, options) => took(await client.apply(type, object, options)),
-    replace: async (type, object, options) => took(await client.replace(type, object, options)),
-    mergePatch: async (type, ref, patch, options) => took(await client.mergePatch(type, ref, patch, options)) as never,
-    list: async (type, options) => {
-      const page = await client.list(type, options);
-      if (options?.limit === 1) return { ...page, metadata: { ...page.metadata, resourceVersion: newest } } as never;
-      reached(page.metadata.resourceVersion);
-      page.items.forEach(took);
-      return page as never;
-    },
-    watch: async function* (type, options) {
-      let { resourceVersion } = options;
-      const events = client.watch(type, options)[Symbol.asyncIterator]();
-      try {
-        for (let next = events.next(); ;) {
-          const pause = new AbortController();
-          const silence = sleep(clock, 60_000, pause.signal).then(() => undefined);
-          const heard: IteratorResult<WatchEvent> | undefined = await Promise.race([next, silence]);
-          pause.abort();
-          if (heard === undefined) {
-            yield { type: 'BOOKMARK', resourceVersion } as never;
-            continue;
-          }
-          if (heard.done === true) return;
-          const event = heard.value;
-          if (event.type === 'BOOKMARK') resourceVersion = event.resourceVersion;
-          else resourceVersion = took(event.object).metadata.resourceVersion ?? resourceVersion;
-          reached(resourceVersion);
-          yield event as never;
-          next = events.next();
-        }
-      } catch (error) {
-        if (isApiError(error, 'Expired')) throw error;
-      } finally {
-        await events.return?.();
-      }
-    },
-  };
-}

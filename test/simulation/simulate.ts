@@ -1,100 +1,81 @@
-/**
- * `npm run test:simulation -- COMMAND`: the operator as it is, on virtual time, in a world where everything may fail.
- *
- *   exhaustive [--workload NAME] [--every N] [--pair]     every fault once at each request and event, or at every N-th
- *   random     [--minutes CPU] [--runs N] [--seed S]      many faults at once, one or two processes, from a seed
- *   calm       [--workload NAME]                          each workload once, and nothing goes wrong
- *   planted    [--bug NAME] [--runs N] [--seed S]         known mistakes are put in: each has to be found
- *
- * With --clouds the workloads are the other kinds and whole control planes, with --members clusters, with --undone those in
- * which etcd is put back to a copy; and the mistakes those that only these have.
- * What is wrong comes with the one command that replays it.
- */
+/** Replays a simulation run, or runs more of a campaign than the test tiers do. See docs/simulation.md. */
 import { parseArgs } from 'node:util';
+import { campaigns, type CampaignName } from './campaigns.ts';
+import { injectedBugs } from './injected-bugs/search.ts';
 import {
-  clustered,
-  dataFirst,
-  dataInClouds,
-  exhaustive,
-  hunt,
-  services,
-  storms,
-  undisturbed,
-  undone,
-  wholeClouds,
-  type Repertoire,
-} from './campaigns.ts';
-import type { Bug } from './bug.ts';
-import { planted } from './planted.ts';
-import { plantedInClouds } from './planted-clouds.ts';
-import { plantedInData } from './planted-data.ts';
-import { plantedInMembers } from './planted-members.ts';
-import { plantedInTime } from './rewind.ts';
+  allStrikes,
+  failureOf,
+  faultFreeTrial,
+  randomTrials,
+  sampleStrikes,
+  singleFaultTrial,
+  type Trial,
+} from './trials.ts';
+
+const usage = `Usage: npx node test/simulation/simulate.ts MODE CAMPAIGN [--workload NAME] [--bug NAME] [OPTIONS]
+
+Modes:
+  fault-free    Run each workload once without faults.
+  random        Run random faults. Options: --seed N, --runs N.
+  exhaustive    Run single faults. Options: --every N, --seed N, --pair, --fault NAME, --at 'request N'.
+
+Campaigns: ${Object.keys(campaigns).join(', ')}`;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     workload: { type: 'string' },
+    bug: { type: 'string' },
+    seed: { type: 'string', default: '1' },
+    runs: { type: 'string', default: '100' },
     every: { type: 'string', default: '1' },
+    pair: { type: 'boolean', default: false },
     fault: { type: 'string' },
     at: { type: 'string' },
-    pair: { type: 'boolean', default: false },
-    minutes: { type: 'string' },
-    runs: { type: 'string' },
-    seed: { type: 'string', default: '1' },
-    bug: { type: 'string' },
-    clouds: { type: 'boolean', default: false },
-    data: { type: 'boolean', default: false },
-    undone: { type: 'boolean', default: false },
-    members: { type: 'boolean', default: false },
   },
 });
-const [command = 'exhaustive'] = positionals;
-const say = (line: string): void => console.log(line);
 
-function chosen<T>(what: string, name: string | undefined, all: readonly (readonly [string, T])[]): T[] {
-  const found = all.filter(([known]) => name === undefined || known === name).map(([, one]) => one);
-  if (found.length > 0) return found;
-  console.error(`there is no ${what} '${name}'; there are:\n  ${all.map(([known]) => known).join('\n  ')}`);
+function exitWithError(message: string): never {
+  console.error(message);
   process.exit(2);
 }
 
-/** Workloads, and the mistakes that are looked for in them. */
-function repertoire(): readonly [Repertoire, readonly Bug[]] {
-  if (values.data) return [values.clouds ? dataInClouds : dataFirst, plantedInData];
-  if (values.undone) return [undone, plantedInTime];
-  if (values.members) return [clustered, plantedInMembers];
-  if (values.clouds) return [wholeClouds, plantedInClouds];
-  return [services, Object.entries(planted).map(([name, defect]) => ({ name, defect }))];
+function findByName<T extends { readonly name: string }>(all: readonly T[], name: string): T {
+  const names = all.map((one) => one.name).join('\n  ');
+  return all.find((one) => one.name === name) ?? exitWithError(`Unknown name "${name}". Valid names:\n  ${names}`);
 }
 
-const [all, mistakes] = repertoire();
-const among = chosen(
-  'workload',
-  values.workload,
-  all.among.map((workload) => [workload.name, workload] as const),
-);
-let outcome: { readonly passed: number; readonly failed: number };
-if (command === 'exhaustive') {
-  const { fault, at, pair } = values;
-  outcome = await exhaustive({ ...all, among }, { every: Number(values.every), pair, fault, at }, say);
-} else if (command === 'random') {
-  const minutes = values.minutes === undefined ? Number.POSITIVE_INFINITY : Number(values.minutes);
-  const runs = Number(values.runs ?? (values.minutes === undefined ? 100 : Number.POSITIVE_INFINITY));
-  const option = values.workload === undefined ? all.option : `${all.option} --workload '${values.workload}'`;
-  outcome = await storms({ among, option }, { seed: Number(values.seed), runs, cpuSeconds: minutes * 60 }, say);
-} else if (command === 'calm') {
-  outcome = await undisturbed({ ...all, among }, say);
-} else if (command === 'planted') {
-  const bugs = chosen(
-    'bug',
-    values.bug,
-    mistakes.map((bug) => [bug.name, bug] as const),
-  );
-  outcome = await hunt(all, bugs, { seed: Number(values.seed), runs: Number(values.runs ?? 300) }, say);
-} else {
-  console.error(`there is no command '${command}'; there are exhaustive, random, calm and planted`);
-  process.exit(2);
+const [mode, name = ''] = positionals;
+if (!Object.hasOwn(campaigns, name)) exitWithError(usage);
+const campaign = name as CampaignName;
+const all = campaigns[campaign].workloads;
+const workloads = values.workload === undefined ? all : [findByName(all, values.workload)];
+const bug = values.bug === undefined ? undefined : findByName(injectedBugs.get(campaign) ?? [], values.bug);
+const seed = Number(values.seed);
+
+async function selectTrials(): Promise<Trial[]> {
+  if (mode === 'fault-free') return workloads.map((workload) => faultFreeTrial(campaign, workload));
+  if (mode === 'random') return randomTrials(campaign, { seed, runs: Number(values.runs) }, workloads);
+  if (mode !== 'exhaustive') exitWithError(usage);
+  const trials: Trial[] = [];
+  for (const workload of workloads) {
+    const strikes = (await allStrikes(workload, values.pair))
+      .filter(({ fault }) => values.fault === undefined || fault === values.fault)
+      .filter(({ place, number }) => values.at === undefined || `${place} ${number}` === values.at);
+    for (const strike of sampleStrikes(strikes, Number(values.every), seed))
+      trials.push(singleFaultTrial(campaign, strike));
+  }
+  return trials;
 }
-say(`${outcome.passed} passed, ${outcome.failed} failed`);
-process.exit(outcome.failed === 0 ? 0 : 1);
+
+const trials = await selectTrials();
+if (trials.length === 0) exitWithError('No run matches these options.');
+let failed = 0;
+for (const trial of trials) {
+  const failure = await failureOf(trial, bug);
+  if (failure === undefined) continue;
+  failed += 1;
+  console.log(failure);
+}
+console.log(`${trials.length - failed} passed, ${failed} failed`);
+process.exit(failed === 0 ? 0 : 1);

@@ -66,6 +66,7 @@ export async function simulate(workload: Workload, options: SimulationOptions): 
     wasOnce: (uid) => once.has(uid),
     isPlanted: ({ metadata: { uid = '' } }) => planted.has(uid),
     isRestless: workload.isRestless === true,
+    hasDrift: workload.hasDrift === true,
     faults: () => network.faults.length,
     breach,
   };
@@ -182,8 +183,6 @@ export async function simulate(workload: Workload, options: SimulationOptions): 
     if (traffic.count() > before)
       breach('I12', `${traffic.count() - before} writes after the end, the last one ${traffic.last()}`);
     for (const check of checks.all) check.ended?.();
-    if (network.epoch === 0 && log.some((line) => line.includes('etcd was put back')))
-      breach('alive', 'the operator says that etcd was put back, which it was not');
   }
 }
 

@@ -124,17 +124,15 @@ async function split(stage: Stage, resources: readonly string[]): Promise<void> 
   if (resources.length > 0) await stage.ready(...resources);
 }
 
-/** The condition that tells a person that nothing goes on by itself. */
-function conflictOf(stage: Stage, resource: string): string | undefined {
+function hasNameConflict(stage: Stage, resource: string): boolean {
   const [kind = '', name = ''] = resource.split('/');
   const conditions = (at(stage.find(stage.typeOf(kind), name), 'status', 'conditions') ?? []) as {
     type: string;
     status: string;
     reason: string;
-    message: string;
   }[];
   const stalled = conditions.find(({ type, status }) => type === 'Stalled' && status === 'True');
-  return stalled?.reason === 'NameConflict' ? stalled.message : undefined;
+  return stalled?.reason === 'NameConflict';
 }
 
 /** It stands in the way of a new resource, and then it goes or is adopted. */
@@ -148,7 +146,7 @@ function inTheWay({ name, kinds, given, resource, planted }: Case, end: 'taken a
       const made: KubeObject[] = [];
       for (const one of planted) made.push(await stage.plant(one.type, objectOf(one)));
       await stage.apply(kind, instance);
-      await stage.until(`${resource} says NameConflict`, () => conflictOf(stage, resource) !== undefined);
+      await stage.until(`${resource} says NameConflict`, () => hasNameConflict(stage, resource));
       await stage.pass(60_000);
       if (end === 'taken away') {
         for (const one of planted) await stage.remove(one.type, one.name);
@@ -184,7 +182,7 @@ const exchanged: Workload = {
     const ran = pods();
     await stage.remove(Builtin.Secret, dbPassword.name);
     await stage.plant(Builtin.Secret, objectOf(dbPassword));
-    await stage.until('Keystone/keystone says NameConflict', () => conflictOf(stage, keystone.resource) !== undefined);
+    await stage.until('Keystone/keystone says NameConflict', () => hasNameConflict(stage, keystone.resource));
     await stage.pass(60_000);
     stage.check('every Pod runs as it did', pods() === ran);
     await stage.remove(Builtin.Secret, dbPassword.name);

@@ -1,6 +1,7 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import type { Behaviour } from '../../src/sandbox/nodes/behaviour.ts';
 import { cloudCasts, everyKind, risen } from './clouds.ts';
+import { jobRuns } from './may-differ.ts';
 import type { Propagation, Stage, Workload } from './workload.ts';
 import { giving, isAtWork, type Cast } from './workloads.ts';
 
@@ -29,7 +30,8 @@ function takenBack(name: string, place: Place, job: string, behaviour: Behaviour
   return {
     name: `${name} taken back while ${job} ${behaviour === long ? 'runs' : 'cannot be had'}`,
     kinds: place.kinds,
-    free: /^((created|deleted) (a Pod of )?)?Job\//,
+    // Whether the Jobs run again for the old image depends on how far they got with the new image.
+    mayDiffer: { always: jobRuns(id, `${place.of}-db-sync`) },
     isRestless: true,
     before: place.before,
     story: async (stage) => {

@@ -1,5 +1,6 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import type { Behaviour } from '../../src/sandbox/nodes/behaviour.ts';
+import { jobRuns } from './may-differ.ts';
 import { at, hasCondition } from './truth.ts';
 import type { Meddling, Stage, Workload } from './workload.ts';
 
@@ -152,7 +153,7 @@ function takenBack(change: Change, moment: Moment, mishap = none): Workload {
     name: `keystone ${change.name} taken back ${moment.name}${mishap.name}`,
     kinds,
     // Whether it runs once more for the old is up to how far it had come when that was seen.
-    free: /^((created|deleted) (a Pod of )?)?Job\/(cloud\/)?keystone-/,
+    mayDiffer: { always: change.job === undefined ? [] : jobRuns(`keystone-${change.job}`) },
     isRestless: true,
     before: given,
     story: async (stage) => {
@@ -193,7 +194,8 @@ function sightOf(stage: Stage, { job: id }: Change, before: Sight | undefined): 
 const atAnyMoment: Workload = {
   name: 'keystone changes taken back at any moment',
   kinds,
-  free: /^(created|deleted) |^Job\//,
+  // Each change of the image or the password that the operator observes runs a Job.
+  mayDiffer: { inRandomRuns: jobRuns('keystone-db-sync', 'keystone-db-create') },
   isRestless: true,
   meddling: [image, secret, configuration, replicas].flatMap(({ make, takeBack }) => [make, takeBack]),
   before: given,

@@ -34,6 +34,8 @@ export interface Truth {
   isPlanted(object: KubeObject): boolean;
   /** The story takes back what it changes, at moments of its own. */
   readonly isRestless: boolean;
+  /** See `Workload.hasDrift`. */
+  readonly hasDrift: boolean;
   faults(): number;
   breach(invariant: string, message: string): void;
 }

@@ -66,14 +66,21 @@ export interface Workload {
   readonly world?: Pick<WorldOptions, 'nodes' | 'delays'>;
   /** Undisturbed. */
   readonly before?: (stage: Stage) => Promise<void>;
-  /** What may end otherwise where many faults meet: it depends on when something is looked at, not on whether. */
-  readonly loose?: RegExp;
-  /** The same where even one fault may decide it. */
-  readonly free?: RegExp;
-  /** The same, only in a run in which a write was late or its process stood still. */
-  readonly freeIfLate?: RegExp;
+  /**
+   * Differences from the fault-free run that depend on timing and are therefore correct. Each entry is the `id` of a
+   * `Difference`. An entry that names a field also covers its subfields. The invariants apply regardless.
+   */
+  readonly mayDiffer?: {
+    readonly always?: readonly string[];
+    /** Only in a random run, which has several faults. */
+    readonly inRandomRuns?: readonly string[];
+    /** Only in a run with a late write or a paused process. */
+    readonly afterLateWrite?: readonly string[];
+  };
   /** How often the spec of something changed is up to who sees which change: generations are not compared. */
   readonly isRestless?: boolean;
+  /** Users edit or delete managed objects during the bring-up, so an edit can race with the first Ready status. */
+  readonly hasDrift?: boolean;
   /** Of these some happen in bad weather, at any moment; the story has to come to the same end. */
   readonly meddling?: readonly Meddling[];
   /** Here faults happen. */

@@ -1,6 +1,7 @@
 import { Builtin } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
 import type { Status } from '../../src/machines/engine/status/stored.ts';
+import { fields, jobRuns } from './may-differ.ts';
 import { hasCondition } from './truth.ts';
 import type { Stage, Workload } from './workload.ts';
 
@@ -152,7 +153,12 @@ const special: readonly Workload[] = [
     // Its Job fails twice, and says what it should not.
     name: 'keystone trouble',
     // How often a Job that fails is tried, and which try it was: the count of a failure can be lost with a status.
-    loose: /Job\/(cloud\/)?keystone-db-sync /,
+    mayDiffer: {
+      inRandomRuns: [
+        ...jobRuns('keystone-db-sync'),
+        ...fields('Job/keystone-db-sync', `metadata.annotations.${Annotation.attempt}`),
+      ],
+    },
     kinds: keystone.kinds,
     story: async (stage) => {
       for (const resource of keystone.resources) {

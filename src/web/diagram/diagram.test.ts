@@ -20,7 +20,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
 
     it('is of the machine that runs', () => expect(geometry.hash).toBe(graph.hash));
 
-    it('has been walked by the model tests as it is: npm run test:model -- --write', () => {
+    it('has current model test coverage (update with: npx node test/model/run.ts --arrows --write)', () => {
       const { arrows, byFacts, restored } = loadCoverage(drawings, folder).get(name) ?? {
         arrows: 0,
         byFacts: [],

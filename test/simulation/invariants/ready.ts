@@ -96,6 +96,8 @@ export interface Witness {
   saidReady(cr: KubeObject): void;
   /** A person took a Pod away: for a while it may be believed to be there. */
   harmed(): void;
+  /** Records a change of any object. `isByOperator` is true if the operator made it. */
+  changed(object: KubeObject, isByOperator: boolean): void;
   /** A Pod changed: once it runs, its files are what they were then. */
   runs(pod: KubeObject): void;
   missing(kind: Kind, cr: KubeObject): string | undefined;
@@ -109,6 +111,10 @@ export function witness(truth: Truth): Witness {
   /** Pod → file → the Secret it was made of, as it was when the Pod began to run. */
   const started = new Map<string, ReadonlyMap<string, string>>();
   let harmedAt = -Infinity;
+  /** The time of each user edit that the operator has not yet reverted, by `Kind/name`. */
+  const editedAt = new Map<string, number>();
+  // A status write can already be in flight when a user edits an object. No operator can prevent that.
+  const mayBeUnobserved = (name: string): boolean => truth.clock.now() < (editedAt.get(name) ?? -Infinity) + knownMs;
   const atGeneration = ({ metadata: { uid, generation } }: KubeObject): string => `${uid}@${generation}`;
 
   function workload(kind: string, cr: KubeObject, child: KubeObject, suffix: string): string | undefined {
@@ -170,6 +176,7 @@ export function witness(truth: Truth): Witness {
       const owner = pod.metadata.ownerReferences?.[0]?.kind;
       if (!isOf || owner === 'Job' || pod.metadata.deletionTimestamp !== undefined) continue;
       for (const [file, text] of started.get(pod.metadata.uid ?? '') ?? []) {
+        if (mayBeUnobserved(`Secret/${file.split('/')[0]}`)) continue;
         if (fileOf(truth, namespace, file) !== text) return `${nameOf(pod)} runs with an older ${file}`;
       }
     }
@@ -178,6 +185,10 @@ export function witness(truth: Truth): Witness {
 
   return {
     harmed: () => void (harmedAt = truth.clock.now()),
+    changed: (object, isByOperator) => {
+      if (isByOperator) editedAt.delete(nameOf(object));
+      else if (truth.hasDrift && truth.isPerson()) editedAt.set(nameOf(object), truth.clock.now());
+    },
     runs: (pod) => {
       const { uid = '', namespace = '' } = pod.metadata;
       const phase = at(pod, 'status', 'phase');
@@ -208,6 +219,7 @@ export function witness(truth: Truth): Witness {
       for (const [type, ...suffixes] of required[kind.declaration.kind] ?? []) {
         for (const suffix of suffixes) {
           const called = suffix.endsWith('-') ? `${suffix}${name}-0` : name + suffix;
+          if (mayBeUnobserved(`${type.kind}/${called}`)) continue;
           const child = find(truth, type, namespace, called);
           if (child === undefined) return `${type.kind}/${called} is not there`;
           const isWorkload = type === Builtin.Deployment || type === Builtin.StatefulSet;

@@ -51,6 +51,7 @@ export function status(truth: Truth): Check {
 
   return {
     changed: ({ type, object, previous }, by) => {
+      seen.changed(object, by !== undefined);
       if (object.kind === 'Pod') seen.runs(object);
       if (object.kind === 'Pod' && truth.isPerson()) seen.harmed();
       const job = succeededJob(truth, object);

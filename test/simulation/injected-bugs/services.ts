@@ -1,15 +1,16 @@
-import type { KubeClient } from '../../src/kube/client.ts';
-import { isApiError } from '../../src/kube/errors.ts';
-import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
-import { Annotation, FINALIZER } from '../../src/machines/engine/annotations.ts';
-import type { Child, Finding } from '../../src/machines/engine/child.ts';
-import type { Kind, Step } from '../../src/machines/engine/kind.ts';
-import { GROUP } from '../../src/machines/engine/resource.ts';
-import type { Scope } from '../../src/machines/engine/scope.ts';
-import type { Defect } from './fleet.ts';
+import type { KubeClient } from '../../../src/kube/client.ts';
+import { isApiError } from '../../../src/kube/errors.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../../../src/kube/object.ts';
+import { Annotation, FINALIZER } from '../../../src/machines/engine/annotations.ts';
+import type { Child, Finding } from '../../../src/machines/engine/child.ts';
+import type { Kind, Step } from '../../../src/machines/engine/kind.ts';
+import { GROUP } from '../../../src/machines/engine/resource.ts';
+import type { Scope } from '../../../src/machines/engine/scope.ts';
+import type { Bug } from './bug.ts';
+import type { Defect } from '../fleet.ts';
 
 /** Mistakes that an operator of this kind is known to make, each put in through one of its ports. */
-export const planted: Readonly<Record<string, Defect>> = {
+const defects: Readonly<Record<string, Defect>> = {
   'Ready is said while the Deployment still rolls out': looking(['server', 'api'], (finding) =>
     finding.is === 'progressing' ? { ...finding, is: 'ready', settled: true } : finding,
   ),
@@ -158,6 +159,8 @@ export const planted: Readonly<Record<string, Defect>> = {
     },
   })),
 };
+
+export const serviceBugs: readonly Bug[] = Object.entries(defects).map(([name, defect]) => ({ name, defect }));
 
 async function pretendSeen(client: KubeClient, type: ResourceType, cr: KubeObject): Promise<void> {
   const { conditions } = (cr['status'] ?? {}) as { conditions?: readonly { observedGeneration?: number }[] };

@@ -1,11 +1,11 @@
-import type { KubeClient } from '../../src/kube/client.ts';
-import type { ResourceType } from '../../src/kube/object.ts';
-import { FINALIZER } from '../../src/machines/engine/annotations.ts';
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import { GROUP } from '../../src/machines/engine/resource.ts';
-import { kinds } from '../../src/machines/index.ts';
+import type { KubeClient } from '../../../src/kube/client.ts';
+import type { ResourceType } from '../../../src/kube/object.ts';
+import { FINALIZER } from '../../../src/machines/engine/annotations.ts';
+import type { Kind } from '../../../src/machines/engine/kind.ts';
+import { GROUP } from '../../../src/machines/engine/resource.ts';
+import { kinds } from '../../../src/machines/index.ts';
 import type { Bug } from './bug.ts';
-import { children, looking, ordered, planning, scoped, sending, withSteps } from './planted.ts';
+import { children, looking, ordered, planning, scoped, sending, withSteps } from './services.ts';
 
 const services = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 const controlPlane = kinds.find(({ declaration }) => declaration.kind === 'OpenStackControlPlane')!;
@@ -13,7 +13,7 @@ const controlPlane = kinds.find(({ declaration }) => declaration.kind === 'OpenS
 const anyPlane = /^control plane/;
 
 /** Mistakes that only the other kinds and the control plane can have, and where those are. */
-export const plantedInClouds: readonly Bug[] = [
+export const cloudBugs: readonly Bug[] = [
   {
     name: 'no phase waits for the one before',
     in: anyPlane,

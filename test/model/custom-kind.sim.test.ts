@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { defineKind } from '../../src/machines/engine/kind.ts';
-import { GROUP } from '../../src/machines/engine/resource.ts';
 import type { Scope } from '../../src/machines/engine/scope.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { generated, password } from '../../src/machines/parts/data/secret.ts';
@@ -11,6 +10,7 @@ import { deployment } from '../../src/machines/parts/pods/workload.ts';
 import { deletionPolicy, image } from '../../src/machines/parts/spec.ts';
 import { sandbox } from './cluster.ts';
 import { testModel } from './report.ts';
+import { withoutCleanUp } from './unreachable.ts';
 
 const spec = z.strictObject({ image, deletionPolicy });
 type Spec = z.output<typeof spec>;
@@ -52,33 +52,26 @@ const kettle = defineKind(
   },
 );
 
-/** Those that build on little. The others take minutes: `npm run test:model` walks all of them, as CI does. */
-const quick = kinds.filter(
-  (kind) => Object.keys(kind.plan.uses ?? {}).length <= 2 && !kind.children.some((child) => child.type.group === GROUP),
-);
+describe('the model test of a new kind', () => {
+  const options = { kinds: [...kinds, kettle], open: sandbox };
 
-describe('every path of the machine, replayed as disturbances of a cluster', () => {
-  it.each(quick.map((kind) => ({ name: kind.declaration.kind, kind })))(
-    '$name › follows every arrow, and comes to a good end each time',
-    async ({ name, kind }) => {
-      const report = await testModel(kind, { kinds, open: sandbox });
-      console.log(
-        `${name}: ${report.paths} paths, ${report.covered} + ${report.restored.length} of ${report.arrows} arrows`,
-      );
-      expect([...report.uncovered, ...report.failures]).toEqual([]);
-      expect(report.covered + report.restored.length + report.unreachable.length).toBe(report.arrows);
-    },
-  );
-
-  it('Kettle › is tested from its declaration alone', async () => {
-    const report = await testModel(kettle, { kinds: [...kinds, kettle], open: sandbox });
-    expect([...report.uncovered, ...report.failures]).toEqual([]);
+  it('needs only the declaration of the kind', async () => {
+    const report = await testModel(kettle, { ...options, unreachable: withoutCleanUp });
+    expect([...report.coverageErrors, ...report.failures]).toEqual([]);
     expect(report.means.used).toBe(report.means.all);
     expect(report.covered).toBeGreaterThan(18);
-    // Only what a resource without a clean-up has no way to undo.
-    expect(report.unreachable).toEqual([
-      'Deleting.CleanedUp → Deleting.Stopped [lost(CleanedUp)]: it has nothing to clean up',
-      'Deleting.Removed → Deleting.Stopped [lost(CleanedUp)]: it has nothing to clean up',
-    ]);
+  });
+
+  it.each([
+    { problem: 'omits an unreachable transition', unreachable: withoutCleanUp.slice(1), named: withoutCleanUp[0]! },
+    {
+      problem: 'has a reachable transition',
+      unreachable: [...withoutCleanUp, 'Ready → Degraded'],
+      named: 'Ready → Degraded',
+    },
+    { problem: 'has an unknown transition', unreachable: [...withoutCleanUp, 'Ready → Cold'], named: 'Ready → Cold' },
+  ])('fails if the reviewed list $problem', async ({ unreachable, named }) => {
+    const report = await testModel(kettle, { ...options, arrowsOnly: true, every: 100, unreachable });
+    expect(report.coverageErrors).toEqual([expect.stringContaining(named)]);
   });
 });

@@ -1,15 +1,15 @@
-import type { KubeClient } from '../../src/kube/client.ts';
-import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import type { Scope } from '../../src/machines/engine/scope.ts';
+import type { KubeClient } from '../../../src/kube/client.ts';
+import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
+import type { Scope } from '../../../src/machines/engine/scope.ts';
 import type { Bug } from './bug.ts';
-import type { Defect } from './fleet.ts';
-import { looking, scoped, sending } from './planted.ts';
-import { at } from './truth.ts';
+import type { Defect } from '../fleet.ts';
+import { children, scoped, sending } from './services.ts';
+import { at } from '../truth.ts';
 
 const sets = ['server', 'nb-db', 'sb-db'];
 
 /** Mistakes that only clusters can have, and where those are. */
-export const plantedInMembers: readonly Bug[] = [
+export const clusterBugs: readonly Bug[] = [
   {
     name: 'two members are replaced at once',
     in: /upgrade$|change$/,
@@ -64,9 +64,15 @@ export const plantedInMembers: readonly Bug[] = [
   {
     name: 'Ready is said with two of three members',
     in: /./,
-    defect: looking(sets, (finding) =>
-      finding.message.includes('2 of 3 replicas') ? { ...finding, is: 'ready', settled: true } : finding,
-    ),
+    defect: children(sets, (child) => ({
+      ...child,
+      look: (scope) => {
+        const finding = child.look(scope);
+        const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name: child.nameIn(scope) });
+        const isOneMissing = at(live, 'spec', 'replicas') === 3 && at(live, 'status', 'readyReplicas') === 2;
+        return isOneMissing ? { ...finding, is: 'ready', settled: true } : finding;
+      },
+    })),
   },
   {
     name: 'the volume of a member goes when it leaves',

@@ -1,17 +1,17 @@
-import type { KubeClient } from '../../src/kube/client.ts';
-import type { KubeObject, ObjectRef, ResourceType } from '../../src/kube/object.ts';
-import { Annotation } from '../../src/machines/engine/annotations.ts';
-import type { Child } from '../../src/machines/engine/child.ts';
-import { bareKey, changedTerms, parseKey } from '../../src/machines/engine/ledger.ts';
-import { objectFor } from '../../src/machines/engine/ownership.ts';
-import { GROUP } from '../../src/machines/engine/resource.ts';
-import type { Scope } from '../../src/machines/engine/scope.ts';
+import type { KubeClient } from '../../../src/kube/client.ts';
+import type { KubeObject, ObjectRef, ResourceType } from '../../../src/kube/object.ts';
+import { Annotation } from '../../../src/machines/engine/annotations.ts';
+import type { Child } from '../../../src/machines/engine/child.ts';
+import { bareKey, changedTerms, parseKey } from '../../../src/machines/engine/ledger.ts';
+import { objectFor } from '../../../src/machines/engine/ownership.ts';
+import { GROUP } from '../../../src/machines/engine/resource.ts';
+import type { Scope } from '../../../src/machines/engine/scope.ts';
 import type { Bug } from './bug.ts';
-import type { Defect } from './fleet.ts';
-import { planning, sending, withSteps } from './planted.ts';
+import type { Defect } from '../fleet.ts';
+import { planning, sending, withSteps } from './services.ts';
 
 /** How data was lost, or taken from others, before: each put back over what mends it. */
-export const plantedInData: readonly Bug[] = [
+export const dataBugs: readonly Bug[] = [
   {
     // Wishes that come one upon the other show it best.
     name: 'a status is said to be of the newest generation, whatever it was made from',

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { hunt, undone } from './campaigns.ts';
-import { Calm } from './exhaustive.ts';
-import { run, scheduleOf } from './random.ts';
-import { plantedInTime, rewinds, straight } from './rewind.ts';
+import { rewinds, straight } from './rewind.ts';
 import { simulate } from './simulation.ts';
+import { describeCampaign } from './suite.ts';
+
+describeCampaign('etcd-restore');
 
 describe('etcd that is put back to a copy under the operator', () => {
   it.each(rewinds.map((workload, index) => ({ workload, wished: straight[index]!, name: workload.name })))(
@@ -19,13 +19,4 @@ describe('etcd that is put back to a copy under the operator', () => {
       }
     },
   );
-
-  it('stays unnoticed by one that believes a smaller version to be old, and by no other', async () => {
-    const told: string[] = [];
-    const tally = await hunt(undone, plantedInTime, { seed: 1, runs: 20 }, (line) => told.push(line));
-    expect(tally, told.join('\n')).toEqual({ passed: 1, failed: 0 });
-    const seed = Number(/seed (\d+)/.exec(told[0] ?? '')?.[1]);
-    const { wrong } = await run(new Calm(), scheduleOf(seed, rewinds));
-    expect(wrong).toEqual([]);
-  });
 });

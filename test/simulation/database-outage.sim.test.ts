@@ -1,5 +1,3 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
@@ -8,11 +6,11 @@ import type { Outage } from '../../src/machines/engine/status/outages.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { hasLabels } from '../model/cluster.ts';
 import { conditionOf, isReady, testCloud } from '../support/cloud.ts';
+import { byTier } from '../support/tier.ts';
 
-/** `STORM=200` for a night as bad as it gets. */
-const count = Number(process.env['STORM'] ?? 30);
+const count = byTier({ gate: 30, nightly: 200 });
 
-it(`costs each of ${count} resources that lose their database little, and leaves one story`, async () => {
+it(`records one outage with few writes for each of ${count} resources that lose their database`, async () => {
   const used = ['MariaDB', 'Memcached', 'Keystone'];
   const cloud = await testCloud({ kinds: kinds.filter(({ declaration }) => used.includes(declaration.kind)) });
   const [writes, events] = [new Map<string, number>(), new Map<string, string[]>()];
@@ -27,14 +25,12 @@ it(`costs each of ${count} resources that lose their database little, and leaves
   await cloud.clock.advance(60_000);
   writes.clear();
   events.clear();
-  const heap = [heapMiB()];
 
   const labels = selectorFor({ kind: 'MariaDB', name: 'mariadb' }, 'server');
   const end = cloud.world.behave((pod) => hasLabels(pod, labels), { crash: true });
   await cloud.clock.advance(30_000);
   const during = all();
   await cloud.clock.advance(570_000);
-  heap.push(heapMiB());
   end();
   expect(await cloud.clock.until(() => all().every(isReady), 900_000)).toBe(true);
   await cloud.clock.advance(60_000);
@@ -51,25 +47,10 @@ it(`costs each of ${count} resources that lose their database little, and leaves
   for (const [outage] of [root ?? [], ...others])
     expect(Date.parse(outage?.until ?? '') - Date.parse(outage?.from ?? '')).toBeGreaterThan(590_000);
 
-  heap.push(heapMiB());
-  const most = (counts: readonly number[]): number => Math.max(...counts);
-  console.log(
-    `${count} resources without a database for 10 min: at most ${most([...writes.values()])} status writes each ` +
-      `(${[...writes.values()].reduce((sum, one) => sum + one, 0)} in all), at most ${most([...events.values()].map(({ length }) => length))} Events; ` +
-      `memory with the simulated cluster before, during and after: ${heap.join(', ')} MiB`,
-  );
   expect(Object.entries(Object.fromEntries(writes)).filter(([, times]) => times > 4)).toEqual([]);
   expect([...events].filter(([, told]) => told.length > 2)).toEqual([]);
   cloud.world.stop();
 });
-
-setFlagsFromString('--expose-gc');
-const collect = runInNewContext('gc') as () => void;
-
-function heapMiB(): number {
-  collect();
-  return Math.round(process.memoryUsage().heapUsed / 2 ** 20);
-}
 
 function at(cr: KubeObject | undefined, field: string): unknown {
   return (cr?.['status'] as Record<string, unknown> | undefined)?.[field];

@@ -1,4 +1,4 @@
-import type { Defect } from './fleet.ts';
+import type { Defect } from '../fleet.ts';
 
 /** A mistake that an operator can be given, and by which workloads it is looked for. */
 export interface Bug {

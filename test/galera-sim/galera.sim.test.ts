@@ -1,0 +1,19 @@
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, it } from 'vitest';
+import { byTier, firstSeed } from '../support/tier.ts';
+
+const runs = byTier({ gate: 40, nightly: 600 });
+
+it(`a Galera cluster loses no write and recovers from random faults, in ${runs} runs from seed ${firstSeed}`, async ({
+  signal,
+}) => {
+  const args = ['-B', join(import.meta.dirname, 'simulate.py'), '--seed', `${firstSeed}`, '--runs', `${runs}`];
+  const failure = await promisify(execFile)('python3', args, { signal }).then(
+    () => undefined,
+    // The standard output includes the replay command of each failed run.
+    (error: Error & { readonly stdout: string }) => `${error.message}\n${error.stdout}`,
+  );
+  expect(failure).toBeUndefined();
+});

@@ -1,0 +1,42 @@
+import { Annotation } from '../../src/machines/engine/annotations.ts';
+
+/** Builds entries for `Workload.mayDiffer`. Objects are given as `Kind/name` and are in the namespace `cloud`. */
+
+const keyOf = (object: string): string => object.replace('/', '/cloud/');
+
+/** The number of times that the objects were created and deleted. */
+export function recreations(...objects: readonly string[]): string[] {
+  return objects.flatMap((object) => [`created ${keyOf(object)}`, `deleted ${keyOf(object)}`]);
+}
+
+/** The number of times that the Jobs with these names ran. */
+export function jobRuns(...names: readonly string[]): string[] {
+  return names.flatMap((name) => [
+    ...recreations(`Job/${name}`),
+    `created a Pod of Job/${name}`,
+    `deleted a Pod of Job/${name}`,
+  ]);
+}
+
+/** Whether the objects exist at the end. If they exist in both runs, their content is still compared. */
+export function existence(...objects: readonly string[]): string[] {
+  return objects.map((object) => `${keyOf(object)} exists`);
+}
+
+/** These fields of an object, including their subfields. */
+export function fields(object: string, ...paths: readonly string[]): string[] {
+  return paths.map((path) => `${keyOf(object)} ${path}`);
+}
+
+/** These fields of the checkpoint of a service, which is stored in its status and on its database password Secret. */
+export function checkpointFields(kind: string, name: string, ...paths: readonly string[]): string[] {
+  return paths.flatMap((path) => [
+    ...fields(`${kind}/${name}`, `status.machine.record.${path}`),
+    ...fields(`Secret/${name}-db-password`, `metadata.annotations.${Annotation.record}.${path}`),
+  ]);
+}
+
+/** The annotation in which the operator counts how often it reverted a change to the objects. */
+export function revertCounters(...objects: readonly string[]): string[] {
+  return objects.flatMap((object) => fields(object, `metadata.annotations.${Annotation.restored}`));
+}

@@ -1,0 +1,3 @@
+import { describeCampaign } from './suite.ts';
+
+describeCampaign('services');
