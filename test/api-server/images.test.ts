@@ -45,9 +45,7 @@ describe('somebody who may write resources of ours, and nothing else', () => {
     const image = `${strange}/keystone:2025.1`;
     const refused = (field: string) => ({
       reason: 'Invalid',
-      message: expect.stringContaining(
-        `${field} ${image} is none of the images that the operator was installed to run`,
-      ),
+      message: expect.toSatisfy((text: string) => text.includes(field) && text.includes(image)),
     });
     const keystone = (of: string) => resource(scene, 'Keystone', { image: of });
     await expect(maker.create(typeOf('Keystone'), keystone(image))).rejects.toMatchObject(refused('spec.image'));

@@ -66,7 +66,7 @@ it('a policy that takes images from a mirror is told and not fought, and nothing
   await scene.create('Memcached', 'memcached', { spec: {} });
   const stalled = async () => conditionOf(await scene.need('Memcached', 'memcached'), 'Stalled');
   await scene.until('it is told', async () => (await stalled())?.reason === 'Overridden');
-  expect((await stalled())?.message).toContain('install the operator with --image-prefix mirror.example/kolla;');
+  expect((await stalled())?.message).toMatch(/--image-prefix mirror\.example\/kolla(?![\w/])/);
   const writes = async (): Promise<number> =>
     (await bench.writes(scene.namespace)).filter((write) => write.endsWith(' Deployment/memcached')).length;
   const before = await writes();

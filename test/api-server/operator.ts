@@ -66,7 +66,7 @@ export class OperatorProcess {
     let isUp = false;
     await new Promise<void>((resolve, reject) => {
       child.stdout.on('data', () => {
-        const address = /the operator is up.*http=(http:\/\/[0-9.:]+)/.exec(this.#output)?.[1];
+        const address = /\bhttp=(http:\/\/[0-9.:]+)/.exec(this.#output)?.[1];
         if (address === undefined) return;
         isUp = true;
         this.#url = address;

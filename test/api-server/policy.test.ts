@@ -6,11 +6,22 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { apiVersionOf, type KubeObject } from '../../src/kube/object.ts';
 import { typeOf } from '../scenarios/bench.ts';
+import { findRule, messagePattern, readPolicyRules } from '../support/cel-rules.ts';
 import { applyAll, kubectl } from './kubectl.ts';
 import { place } from './operator.ts';
 
 const [plain, privileged] = [`plain-${process.pid}`, `privileged-${process.pid}`] as const;
 const ours = { 'app.kubernetes.io/managed-by': 'openstack-operator' };
+
+/** Returns a pattern for the message of the validation in config/policy whose CEL expression contains `part`. */
+const deniedBy = (part: string, file = 'account'): RegExp =>
+  messagePattern(findRule(readPolicyRules(`config/policy/${file}.yaml`), part));
+
+const missingLabel = deniedBy("labels['app.kubernetes.io/managed-by']");
+const unownedObject = deniedBy('variables.isKey || variables.wasOurs');
+const userResource = deniedBy('!variables.isResource');
+const noAccount = deniedBy('serviceAccountName');
+const operatorNamespace = deniedBy('request.userInfo.username');
 
 beforeAll(() => {
   const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
@@ -62,9 +73,8 @@ describe("the admission policy of the operator's account", () => {
     expect(created(made)).toContain('created');
   });
 
-  const onlyNodeParts = 'only a DaemonSet has a part in its nodes';
-  const noAccount = 'have no account in the API';
-  const kubernetes = 'nothing in the namespaces of Kubernetes';
+  const onlyNodeParts = deniedBy('variables.isNodePart');
+  const kubernetes = deniedBy("startsWith('kube-')");
   const token = { type: 'kubernetes.io/service-account-token' };
   const ofDefault = { annotations: { 'kubernetes.io/service-account.name': 'default' } };
   const folder = { volumes: [{ name: 'a', hostPath: { path: '/a' } }] };
@@ -80,19 +90,19 @@ describe("the admission policy of the operator's account", () => {
     ],
     ['an account for its Pods', workload('Deployment', { serviceAccountName: 'another' }), noAccount],
     ['a token in its Pods', workload('Deployment', { automountServiceAccountToken: true }), noAccount],
-    ['a Secret with the token of an account', object('Secret', token, ofDefault), 'of the type Opaque alone'],
+    ['a Secret with the token of an account', object('Secret', token, ofDefault), deniedBy("'Opaque'")],
     ['a workload in kube-system', workload('Deployment', {}, {}, 'kube-system'), kubernetes],
     ['a Secret in kube-system', object('Secret', {}, { namespace: 'kube-system' }), kubernetes],
-    ['a workload in its own namespace', workload('Deployment', {}, {}, 'openstack-operator'), 'a namespace of its own'],
-    ['what has not its label', object('Secret', {}, { labels: {} }), 'has the label'],
+    ['a workload in its own namespace', workload('Deployment', {}, {}, 'openstack-operator'), operatorNamespace],
+    ['what has not its label', object('Secret', {}, { labels: {} }), missingLabel],
     [
       'a Service that leads outside',
       object('Service', { spec: { type: 'ExternalName', externalName: 'a.b' } }),
-      'leads to',
+      deniedBy("'ExternalName'"),
     ],
-    ['a resource that is of no control plane', object('Memcached', { spec: {} }), "is a person's"],
+    ['a resource that is of no control plane', object('Memcached', { spec: {} }), userResource],
   ])('refuses %s', (_, made, why) => {
-    expect(created(made)).toContain(why);
+    expect(created(made)).toMatch(why);
     expect(created(made, 'KUBECONFIG')).toContain('created');
   });
 
@@ -109,8 +119,8 @@ describe("the admission policy of the operator's account", () => {
   it('refuses to change or delete what the operator has not made, until a person has marked it', () => {
     const secret = ['secret', 'of-another', '-n', plain];
     const content = { data: { key: 'eQ==' } };
-    expect(by('patch', secret, content)).toContain('did not make it');
-    expect(by('delete', secret)).toContain('did not make it');
+    expect(by('patch', secret, content)).toMatch(unownedObject);
+    expect(by('delete', secret)).toMatch(unownedObject);
     kubectl('annotate', ...secret, 'openstack.k8s.io/hand-over-to=Keystone/keystone');
     expect(by('patch', secret, content)).toContain('patched');
     kubectl('annotate', ...secret, 'openstack.k8s.io/hand-over-to-');
@@ -123,22 +133,22 @@ describe("the admission policy of the operator's account", () => {
     ['an owner', { ownerReferences: [{ ...owner, controller: true }] }],
     ['an owner that is not there, so that it is deleted', { ownerReferences: [owner] }],
   ])('lets it make nothing its own by a first write, to do as it likes by a second: %s', (_, metadata) => {
-    expect(by('patch', ['secret', 'of-another', '-n', plain], { metadata })).toContain('did not make it');
-    expect(by('patch', resource, { metadata })).toContain("is a person's");
-    expect(by('patch', resource, { metadata, spec: { replicas: 0 } })).toContain("is a person's");
+    expect(by('patch', ['secret', 'of-another', '-n', plain], { metadata })).toMatch(unownedObject);
+    expect(by('patch', resource, { metadata })).toMatch(userResource);
+    expect(by('patch', resource, { metadata, spec: { replicas: 0 } })).toMatch(userResource);
   });
 
   it('lets it hold and mark a resource of a person, whose spec it leaves alone', () => {
     const metadata = { annotations: { a: 'b' }, finalizers: ['openstack.k8s.io/operator'] };
     expect(by('patch', resource, { metadata })).toContain('patched');
-    expect(by('patch', resource, { spec: { replicas: 0 } })).toContain("is a person's");
-    expect(by('delete', resource)).toContain("is a person's");
+    expect(by('patch', resource, { spec: { replicas: 0 } })).toMatch(userResource);
+    expect(by('delete', resource)).toMatch(userResource);
   });
 });
 
 it('nobody makes a namespace that is sent what is meant for others', () => {
   const called = (name: string) => created({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } }, 'KUBECONFIG');
-  expect(called('svc')).toContain('a namespace called svc is sent what Pods of all others send');
+  expect(called('svc')).toMatch(deniedBy("'svc'", 'namespaces'));
   expect(called(`svc-${process.pid}`)).toContain('created');
 });
 
@@ -165,7 +175,7 @@ describe('the status of a resource', () => {
   const as = (name: string): string => `--as=system:serviceaccount:${plain}:${name}`;
 
   it('is written by an operator, and by nobody who merely has all rights on resources of a namespace', () => {
-    expect(written({ state: 'Ready' }, as('person'))).toContain('its status is written by the operator alone');
+    expect(written({ state: 'Ready' }, as('person'))).toMatch(deniedBy('object.?status', 'status'));
     expect(written(null, as('person'))).toContain('patched');
     expect(written({ state: 'Ready' }, as('openstack-operator'))).toContain('patched');
     expect(written({ state: 'Ready' })).toContain('patched');
@@ -197,10 +207,10 @@ describe('the admission policy of an operator that kustomize gave another name',
     const bindings = [bound(renamed, 'openstack-operator'), bound(other, 'edit')];
     applyAll(...bindings);
     try {
-      expect(as(renamed, object('Secret', {}, { labels: {} }))).toContain('has the label');
+      expect(as(renamed, object('Secret', {}, { labels: {} }))).toMatch(missingLabel);
       expect(as(renamed, object('Secret'))).toContain('created');
-      expect(as(renamed, workload('Deployment', { serviceAccountName: 'another' }))).toContain('no account in the API');
-      expect(as(renamed, workload('Deployment', {}, {}, privileged))).toContain('a namespace of its own');
+      expect(as(renamed, workload('Deployment', { serviceAccountName: 'another' }))).toMatch(noAccount);
+      expect(as(renamed, workload('Deployment', {}, {}, privileged))).toMatch(operatorNamespace);
       expect(as(other, object('Secret', {}, { labels: {} }))).toContain('created');
     } finally {
       kubectl('delete', 'clusterrolebinding', ...bindings.map(({ metadata }) => metadata.name));

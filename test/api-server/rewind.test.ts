@@ -51,7 +51,7 @@ describe('etcd that is put back to a copy under a running operator', () => {
         await copy.putBack(anew);
         if (anew === 'etcd') {
           await scene.until('health tells what to do', async () =>
-            /every kube-apiserver has to be started anew/.test(await health(bench.operator)),
+            (await health(bench.operator)).includes('kube-apiserver'),
           );
           await isCounted(bench.operator);
           const count = requests().length;

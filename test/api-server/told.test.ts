@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
 import type { Status } from '../../src/machines/engine/status/stored.ts';
-import { conditionOf, Scene } from '../scenarios/bench.ts';
+import { at, conditionOf, Scene } from '../scenarios/bench.ts';
 import { plugin } from '../support/plugin.ts';
 import { apiBench } from './api-bench.ts';
 import { kubectl } from './kubectl.ts';
@@ -11,7 +11,8 @@ import { place } from './operator.ts';
 interface Trouble {
   readonly kind: string;
   readonly reason: string;
-  readonly says: string;
+  /** Data that the message must include, besides the name of the Pod. */
+  readonly data: (node: string) => readonly string[];
   /** What is written on its Pod. */
   readonly annotations: Readonly<Record<string, string>>;
   /** And then it is deleted. */
@@ -22,19 +23,19 @@ const troubles: Readonly<Record<string, Trouble>> = {
   'does not answer': {
     kind: 'MariaDB',
     reason: 'Degraded',
-    says: 'is not ready',
+    data: (node) => [node],
     annotations: { 'sim/never-ready': 'true' },
   },
   'ends again and again': {
     kind: 'Memcached',
     reason: 'CrashLoopBackOff',
-    says: 'exit code 3: no room',
-    annotations: { 'sim/crash': 'true', 'sim/exit-code': '3', 'sim/log': 'no room' },
+    data: () => ['173', 'no room'],
+    annotations: { 'sim/crash': 'true', 'sim/exit-code': '173', 'sim/log': 'no room' },
   },
   'was to go and does not': {
     kind: 'RabbitMQ',
     reason: 'PodLingers',
-    says: 'node',
+    data: (node) => [node],
     annotations: { 'sim/never-ready': 'true', 'sim/stop-delay': '10m' },
     isDeleted: true,
   },
@@ -47,7 +48,7 @@ afterAll(() => bench.end());
 describe('of a resource that was Ready, a Pod that', () => {
   it.concurrent.each(Object.entries(troubles))(
     '%s is told everywhere, and afterwards from when to when',
-    async (_, { kind, reason, says, annotations, isDeleted = false }) => {
+    async (_, { kind, reason, data, annotations, isDeleted = false }) => {
       const { namespace } = new Scene(bench, await bench.namespace());
       const scene = new Scene(bench, namespace);
       await scene.create(kind, 'one', { spec: {} });
@@ -74,7 +75,7 @@ describe('of a resource that was Ready, a Pod that', () => {
       };
       for (const [channel, text] of Object.entries(channels)) {
         expect(text, channel).toContain(`Pod/${ref.name}`);
-        expect(text, channel).toContain(says);
+        for (const part of data(String(at(pod, 'spec.nodeName')))) expect(text, channel).toContain(part);
       }
 
       const ended = Date.now();
@@ -90,7 +91,11 @@ describe('of a resource that was Ready, a Pod that', () => {
       expect(order).not.toContain(Number.NaN);
       expect(order).toEqual(order.toSorted((a, b) => a - b));
       expect(await openstack('history')).toMatch(new RegExp(`${outage?.from} +${outage?.until} .*Pod/${ref.name}`));
-      await scene.until('its end is an Event', async () => events().includes(`Degraded → Ready`));
+      await scene.until('its end is an Event', async () =>
+        (await scene.list('Event')).some(
+          (event) => event['reason'] === 'Ready' && String(event['note']).includes(`Pod/${ref.name}`),
+        ),
+      );
     },
   );
 });

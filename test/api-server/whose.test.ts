@@ -141,7 +141,8 @@ describe('an operator in another namespace', () => {
       await scene.ready('Keystone', 'keystone');
       const elsewhere = requests(namespace).filter((request) => isWrite(request) && request.namespace !== namespace);
       expect(new Set(elsewhere.map(({ resource }) => resource))).toEqual(new Set(['events']));
-      expect(second.output).toContain(`managed by the operator in namespace openstack-operator`);
+      const warning = second.output.split('\n').find((line) => line.includes(Annotation.operator));
+      expect(warning).toContain('openstack-operator');
     } finally {
       await second.stop();
     }
@@ -197,7 +198,9 @@ async function inTheWay(scene: Scene, kind: string, objects: readonly KubeObject
     const isConflict = status === 'True' && reason === 'NameConflict';
     found = objects.find(
       (each) =>
-        isConflict && message.includes(`${Annotation.adopt}: ${each.kind}/${each.metadata.name}=${each.metadata.uid}`),
+        isConflict &&
+        message.includes(Annotation.adopt) &&
+        message.includes(`${each.kind}/${each.metadata.name}=${each.metadata.uid}`),
     );
     return found !== undefined && conditionOf(cr, 'Ready')?.reason === 'NameConflict';
   });

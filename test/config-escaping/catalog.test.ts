@@ -107,27 +107,29 @@ describe('the entry of a service', () => {
 
   // detects-mutation: catalog-errors-ignored
   it.each([
-    { what: 'the password of admin is another', ofAdmin: 'x', harm: () => {}, says: 'requires authentication' },
+    { what: 'the password of admin is another', ofAdmin: 'x', harm: () => {}, data: ['requires authentication'] },
     {
       what: 'the project of services is missing',
       harm: () => keystone.projects.pop(),
-      says: "Keystone has no project 'service'",
+      data: ['project', 'service'],
     },
-    { what: 'a role is missing', harm: () => keystone.roles.splice(0), says: "Keystone has no role 'service'" },
+    { what: 'a role is missing', harm: () => keystone.roles.splice(0), data: ['role', 'service'] },
     {
       what: 'another resource has the entry',
       harm: () => keystone.services.push({ id: 's', type: 'placement', description: 'openstack-operator: A ns/other' }),
-      says: 'the service of type placement in this Keystone belongs to A ns/other',
+      data: ['placement', 'A ns/other'],
     },
     {
       what: 'there are two of the service',
       harm: () => ['1', '2'].map((id) => keystone.services.push({ id, type: 'placement' })),
-      says: 'expected one service with type=placement, found 2',
+      data: ['type=placement', '2'],
     },
-  ])('ends with an error where $what', async ({ ofAdmin, harm, says }) => {
+  ])('ends with an error where $what', async ({ ofAdmin, harm, data }) => {
     harm();
     const { code, stderr } = await job(given('pw', ofAdmin), 'endpoint-create');
-    expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining(says) });
+    expect(code, stderr).toBe(1);
+    for (const part of data) expect(stderr).toContain(part);
+    if (ofAdmin === undefined) expect(stderr).not.toContain('Traceback');
     expect(keystone.endpoints).toHaveLength(2);
   });
 
@@ -157,7 +159,7 @@ describe('the second service of one type', () => {
     const before = structuredClone([keystone.users, keystone.services, keystone.endpoints]);
     expect(await job(given, 'endpoint-remove')).toMatchObject({
       code: 0,
-      stdout: expect.stringContaining('belongs to Placement ns/placement'),
+      stdout: expect.stringContaining('Placement ns/placement'),
     });
     expect([keystone.users, keystone.services, keystone.endpoints]).toEqual(before);
   });

@@ -104,8 +104,8 @@ describe('the Job that has Nova forget computes', () => {
   });
 
   it('fails where Nova cannot say how one is', async () => {
-    services = [{ id: '1', host: 'one', states: ['unknown'] }];
-    const { code, stderr } = await forget('one');
-    expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining('its cell does not answer') });
+    services = [{ id: '1', host: 'compute-1', states: ['unknown'] }];
+    const { code, stderr } = await forget('compute-1');
+    expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining('compute-1') });
   });
 });

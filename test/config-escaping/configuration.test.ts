@@ -111,7 +111,7 @@ it('an option with a dash is never read by oslo.config, so the API refuses it', 
   expect(answer).toEqual([null]);
   await expect(
     configuration([{ file: 'keystone.conf', section: 'DEFAULT', key: 'log-file', value: 'x' }]),
-  ).rejects.toThrow('log_file; not log-file');
+  ).rejects.toMatchObject({ issues: [{ path: ['extraConfig', 0, 'key'] }] });
 });
 
 function write(file: string, text: string): string {

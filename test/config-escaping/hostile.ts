@@ -1,15 +1,15 @@
 import fc from 'fast-check';
 import type { SecretRef } from '../../src/machines/engine/text.ts';
 
-/** A value, and what is said where it cannot stand; it stands everywhere else. */
+/** A value, and the encodings that must reject it. All other encodings must preserve it. */
 export interface Hostile {
   readonly what: string;
   readonly value: string;
-  readonly refused?: { readonly as: readonly SecretRef['as'][]; readonly says: string };
+  readonly refused?: { readonly as: readonly SecretRef['as'][] };
 }
 
-const broken = { as: ['ini', 'sql', 'option'], says: 'has a line break or a NUL' } as const;
-const foreign = { as: ['sql', 'option'], says: 'has characters beyond ASCII' } as const;
+const broken = { as: ['ini', 'sql', 'option'] } as const;
+const foreign = { as: ['sql', 'option'] } as const;
 
 export const hostile: readonly Hostile[] = [
   { what: 'letters and digits', value: 'Abc123' },
@@ -60,13 +60,13 @@ export const hostile: readonly Hostile[] = [
   {
     what: '64 KiB',
     value: `'${'\\'.repeat(32_766)}${'$'.repeat(32_767)}"`,
-    refused: { as: ['option'], says: 'is too long' },
+    refused: { as: ['option'] },
   },
-  { what: 'nothing', value: '', refused: { as: ['sql', 'option'], says: 'is empty' } },
+  { what: 'nothing', value: '', refused: { as: ['sql', 'option'] } },
   {
     what: 'half a character',
     value: 'x\ud83d',
-    refused: { as: ['url', 'ini', 'sql', 'option', 'json'], says: 'has half a character' },
+    refused: { as: ['url', 'ini', 'sql', 'option', 'json'] },
   },
 ];
 

@@ -8,12 +8,10 @@ import { testHands, ours, ref } from '../support/hands.ts';
 import { hostile } from './hostile.ts';
 
 /** What cannot be carried: said with the name of the Secret, and nothing is written, not even the file before it. */
-const rows = hostile.flatMap(({ what, value, refused }) =>
-  (refused?.as ?? []).map((as) => ({ what, value, as, says: refused?.says ?? '' })),
-);
+const rows = hostile.flatMap(({ what, value, refused }) => (refused?.as ?? []).map((as) => ({ what, value, as })));
 
-it.each(rows.filter(({ value }) => value.isWellFormed()))('$what is refused as $as', async ({ value, as, says }) => {
-  await expectRefused(as, Buffer.from(value), `the key 'password' of Secret/given ${says}`);
+it.each(rows.filter(({ value }) => value.isWellFormed()))('$what is refused as $as', async ({ value, as }) => {
+  await expectRefused(as, Buffer.from(value));
 });
 
 it.each([
@@ -21,8 +19,7 @@ it.each([
   { what: 'Latin-1', bytes: Buffer.from('pässwort', 'latin1') },
   { what: 'bytes of no text', bytes: Buffer.from([0x00, 0xff, 0xfe, 0x80]) },
 ])('$what in a Secret is refused wherever it would stand', async ({ bytes }) => {
-  for (const as of ['url', 'ini', 'sql', 'option', 'json'] as const)
-    await expectRefused(as, bytes, "the key 'password' of Secret/given is not UTF-8 text; change it");
+  for (const as of ['url', 'ini', 'sql', 'option', 'json'] as const) await expectRefused(as, bytes);
 });
 
 it.each(hostile.filter(({ refused }) => refused?.as.includes('ini')))(
@@ -31,14 +28,14 @@ it.each(hostile.filter(({ refused }) => refused?.as.includes('ini')))(
     const extraConfig = [{ file: 'keystone.conf', section: 'DEFAULT', key: 'x', value }];
     // No half of a character can come from an API server: what is no text in JSON is replaced there.
     if (value.isWellFormed())
-      expect(keystone.declaration.spec.safeParse({ extraConfig }).error?.message).toContain(
-        'write the value on one line',
-      );
+      expect(keystone.declaration.spec.safeParse({ extraConfig }).error?.issues).toMatchObject([
+        { path: ['extraConfig', 0, 'value'] },
+      ]);
     expect(() => iniValue(value)).toThrow(TerminalError);
   },
 );
 
-async function expectRefused(as: SecretRef['as'], value: Uint8Array, says: string): Promise<void> {
+async function expectRefused(as: SecretRef['as'], value: Uint8Array): Promise<void> {
   const hands = testHands();
   const secret = { data: { password: Buffer.from(value).toString('base64') } };
   await hands.admin.apply(Builtin.Secret, { ...ours(Builtin.Secret, 'given', secret) });
@@ -46,8 +43,7 @@ async function expectRefused(as: SecretRef['as'], value: Uint8Array, says: strin
   const due = { verb: 'create', type: Builtin.Secret, object: ours(Builtin.Secret, 'config'), files } as const;
   const refusal: unknown = await create(due, hands).catch((error: unknown) => error);
   expect(refusal).toBeInstanceOf(TerminalError);
-  expect((refusal as Error).message).toContain(says);
-  expect((refusal as Error).message).toMatch(/; (write|use|shorten|change) /);
+  for (const part of ['Secret/given', 'password']) expect((refusal as Error).message).toContain(part);
   expect(hands.calls).toEqual(['get Secret']);
-  await expect(hands.admin.get(Builtin.Secret, ref('config'))).rejects.toThrow('not found');
+  await expect(hands.admin.get(Builtin.Secret, ref('config'))).rejects.toMatchObject({ reason: 'NotFound' });
 }

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { TerminalError } from '../../src/kube/errors.ts';
 import { hostile, isRefused, randomPasswords } from './hostile.ts';
 import { run } from './program.ts';
 import { rootOf, Server } from './server.ts';
@@ -51,7 +52,7 @@ it('is refused where it is long: the client would take the end of it for an opti
   const long = server.write('long.cnf', `[client]\npassword = "${value}"\n`);
   const { stdout } = await run(['mariadb', `--defaults-file=${long}`, '--print-defaults']);
   expect(stdout).toContain(' --init-command=DROP"');
-  await expect(filesFor(0, value)).rejects.toThrow('is too long');
+  await expect(filesFor(0, value)).rejects.toThrow(TerminalError);
 });
 
 it('is another one after a restart with another Secret, over the socket and over the network', async () => {

@@ -71,6 +71,10 @@ describe.each(troubles)('$fault of $component', (trouble) => {
     expect(Date.parse(told.cause?.since ?? '')).toBeLessThan(times.ended);
   });
 
+  it('has the expected status message', () => {
+    expect(withoutGeneratedValues(String(told.columns['Waiting-For']))).toMatchSnapshot();
+  });
+
   it('is never Ready while it lasts, and Available exactly while a Pod answers', () => {
     expect(told.columns).toMatchObject({ Ready: 'False', State: backTo ?? 'Degraded' });
     expect(wrong).toEqual([]);
@@ -79,7 +83,7 @@ describe.each(troubles)('$fault of $component', (trouble) => {
   it.each(Object.keys(during))('is told by %s', (name) => {
     const text = during[name]?.(told, trouble);
     expect(text).toContain(object);
-    expect(text).toContain(says);
+    expect(text).toContain(says ?? told.columns['Waiting-For']);
   });
 
   it('is the one outage that is listed afterwards, unless a step was to be done again', () => {
@@ -128,6 +132,14 @@ function near(time: number): number {
     (found: number) => Math.abs(found - time) <= 15_000,
     `near ${new Date(time).toISOString()}`,
   ) as number;
+}
+
+/** Masks timestamps, Pod name suffixes and the node that the scheduler chose. */
+function withoutGeneratedValues(message: string): string {
+  return message
+    .replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, '<time>')
+    .replaceAll(/(-[b-df-hj-np-tv-z2-9]{6,10})?-[b-df-hj-np-tv-z2-9]{5}\b/g, '-<suffix>')
+    .replaceAll(/(?<=Node\/|node )(one|two|three)\b/g, '<node>');
 }
 
 function textOf(lines: readonly Line[]): string {

@@ -11,8 +11,8 @@ export interface Trouble {
   /** `Kind/name` of the object that is the cause, or how that begins. */
   readonly object: string;
   readonly reason: string;
-  /** What a person has to read of the cause. */
-  readonly says: string;
+  /** Data that every channel must include. By default, every channel must repeat the whole status message. */
+  readonly says?: string;
   /** Where its machine goes back to, since a step of it is to be done again: that is in the history, and no outage. */
   readonly backTo?: string;
   /** How long it lasts, where four minutes do not show it. */
@@ -26,7 +26,6 @@ export const troubles: readonly Trouble[] = [
     kind: 'Keystone',
     object: 'Pod/cloud-keystone-api-',
     reason: 'Degraded',
-    says: 'is not ready',
   },
   {
     fault: 'pod-crash:COMPONENT',
@@ -34,7 +33,6 @@ export const troubles: readonly Trouble[] = [
     kind: 'Nova',
     object: 'Pod/cloud-nova-conductor-',
     reason: 'CrashLoopBackOff',
-    says: 'exit code 1',
   },
   {
     fault: 'pod-oom:COMPONENT',
@@ -59,7 +57,7 @@ export const troubles: readonly Trouble[] = [
     kind: 'Placement',
     object: 'Pod/cloud-placement-api-',
     reason: 'ImagePullBackOff',
-    says: 'image',
+    says: 'quay.io/openstack.kolla/placement-api',
   },
   {
     fault: 'cordon',
@@ -76,7 +74,6 @@ export const troubles: readonly Trouble[] = [
     kind: 'MariaDB',
     object: 'Pod/cloud-mariadb-0',
     reason: 'PodLingers',
-    says: 'node',
   },
   {
     fault: 'volume-lost:data-cloud-rabbitmq-0',
@@ -84,7 +81,6 @@ export const troubles: readonly Trouble[] = [
     kind: 'RabbitMQ',
     object: 'PersistentVolumeClaim/data-cloud-rabbitmq-0',
     reason: 'VolumeLost',
-    says: 'Lost',
     backTo: 'SecretsReady',
   },
   {
@@ -112,7 +108,6 @@ export const troubles: readonly Trouble[] = [
     kind: 'Placement',
     object: 'Job/cloud-placement-db-sync',
     reason: 'JobFailed',
-    says: 'the sandbox was asked to let this fail',
     backTo: 'DBCreated',
   },
   {
@@ -122,7 +117,6 @@ export const troubles: readonly Trouble[] = [
     kind: 'Glance',
     object: 'Job/cloud-glance-db-sync',
     reason: 'JobSlow',
-    says: 'unusually long',
     backTo: 'DBCreated',
     minutes: 12,
   },

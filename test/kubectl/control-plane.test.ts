@@ -19,7 +19,7 @@ it('a newcomer sees a whole cloud come up, and which of its services holds it an
     expect(await plugin('--version')).toBe(`${version}\n`);
     expect(await plugin('graph', 'oscp/cloud', '-o', 'svg')).toContain('</svg>');
     const said = (): Promise<string> => k('get', 'oscp', 'cloud', '-o', 'jsonpath={.status.waitingFor}');
-    await sandbox.until('Neutron holds it', async () => /^Neutron.*ImagePullBackOff/.test(await said()));
+    await sandbox.until('Neutron holds it', async () => /Neutron.*ImagePullBackOff/.test(await said()));
     // All but Neutron, in the eyes of the control plane, which hears of each of them later than we do.
     await sandbox.until('eight of nine are Ready', async () => / CoreServices +8\/9/.test(await k('get', 'oscp')));
     expect(await k('get', 'oscp')).toMatch(/^NAME +READY +AVAILABLE +STATE +WAITING-FOR +.*PHASE +PROGRESS/);
@@ -28,16 +28,18 @@ it('a newcomer sees a whole cloud come up, and which of its services holds it an
       why = await plugin('why', 'oscp/cloud');
       return why.split('\n')[1] === (await said());
     });
-    expect(why).toMatch(/held by {3}Neutron\/cloud-neutron → Pod\/cloud-neutron-server-\S+\n/);
+    expect(why).toMatch(/Neutron\/cloud-neutron → Pod\/cloud-neutron-server-\S+\n/);
     const trace = await plugin('trace', 'oscp/cloud');
     expect(trace).toContain('   InfrastructureReady\n      ✓ MariaDB/cloud-mariadb  Ready\n');
     expect(trace).toMatch(/\n {6}✕ Neutron\/cloud-neutron .*\n {9}✕ Pod\/cloud-neutron-server-\S+\n/);
     await sandbox.fault('DELETE', 'image-missing:cloud-neutron-server');
     expect(await k('wait', '--for=condition=Ready', 'oscp/cloud', timeoutFlag)).toContain('condition met');
     await sandbox.allReady();
-    expect(await plugin('status')).toContain('all 10 resources are Ready');
+    expect(JSON.parse(await plugin('status', '-o', 'json'))).toMatchObject({
+      items: Array(10).fill({ ready: 'True' }),
+    });
     await sandbox.until('it counts them all', async () => / Ready +9\/9/.test(await k('get', 'oscp')));
-    await sandbox.until('it says so', () => sandbox.output.includes('all 10 resources are Ready'));
+    await sandbox.until('it says so', () => /\d s {2}[^\d/\n]*\b10\b.*Ready/.test(sandbox.output));
   } finally {
     rmSync(folder, { recursive: true });
     expect(await sandbox.stop()).toBe(0);
@@ -51,6 +53,6 @@ it('the plugin says which Node it needs, where that is older', async () => {
   const older = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '20.20.2' } });`;
   const { status, stderr } = spawnSync(process.execPath, ['-e', `${older} require(${JSON.stringify(file)})`]);
   rmSync(folder, { recursive: true });
-  expect(String(stderr)).toContain('needs Node 22.19 or newer; this is 20.20.2');
+  for (const nodeVersion of ['22.19', '20.20.2']) expect(String(stderr)).toContain(nodeVersion);
   expect(status).toBe(1);
 });

@@ -49,23 +49,27 @@ it('gets: columns, wide, all, yaml, names', async () => {
 
 it('describes, with conditions and Events', async () => {
   const said = await k('describe', 'keystone', 'keystone');
-  expect(said).toMatch(/→ Ready: .*every step is done/);
+  expect(said).toMatch(/^ +Normal +Ready /m);
   expect(said).toMatch(/Type: +Ready/);
   expect(await k('describe', 'deployment', 'keystone-api')).toMatch(/Replicas: +1 desired/);
   expect(await k('events')).toContain('Keystone/keystone');
 });
 
 it('has the plugin: kubectl openstack, with its exit codes', async () => {
-  expect(await plugin('status')).toContain('all 3 resources are Ready');
-  expect(await plugin('why', 'keystone/keystone')).toContain('it is Ready and waits for nothing');
+  expect(JSON.parse(await plugin('status', '-o', 'json'))).toMatchObject({ items: Array(3).fill({ ready: 'True' }) });
+  expect(JSON.parse(await plugin('why', 'keystone/keystone', '-o', 'json'))).toMatchObject({
+    kind: 'Keystone',
+    state: 'Ready',
+  });
   expect(await plugin('trace', 'keystone/keystone')).toContain('   ✓ MariaDB/mariadb  Ready');
-  expect(await plugin('why', 'keystone/nobody')).toContain(
-    "error: there is no Keystone 'nobody' here; there is keystone",
-  );
+  expect(await plugin('why', 'keystone/nobody')).toMatch(/error: .*nobody/);
 });
 
 it('explains', async () => {
-  expect(await k('explain', 'keystone.spec.mariadbRef')).toContain('Name of the MariaDB in this namespace.');
+  const path = '{.spec.versions[0].schema.openAPIV3Schema.properties.spec.properties.mariadbRef.description}';
+  const description = await k('get', 'crd', 'keystones.openstack.k8s.io', '-o', `jsonpath=${path}`);
+  expect(description).toContain('MariaDB');
+  expect((await k('explain', 'keystone.spec.mariadbRef')).replaceAll(/\s+/g, ' ')).toContain(description);
   expect(await k('api-resources', '--api-group', 'openstack.k8s.io')).toContain('memcacheds');
 });
 
@@ -73,7 +77,7 @@ it('refuses a field that is not there, and a value that may not be', async () =>
   writeFileSync(file, manifest('{replica: 1}'));
   expect(await k('apply', '-f', file)).toContain('strict decoding error: unknown field "spec.replica"');
   writeFileSync(file, manifest('{replicas: 5}'));
-  expect(await k('apply', '-f', file)).toContain('replicas above 1 are not done in this version');
+  expect(await k('apply', '-f', file)).toMatch(/"cache" is invalid: spec: .*replicas/);
 });
 
 it('applies, by the client and by the server, and tells conflicts', async () => {
@@ -157,20 +161,19 @@ it('says who one is, and what it does not do', async () => {
   expect(await k('auth', 'can-i', 'create', 'keystones')).toBe('yes\n');
   expect(await k('auth', 'whoami')).toContain('sandbox');
   expect(await k('top', 'pods')).toContain('Metrics API not available');
-  expect(await k('logs', 'deployment/keystone-api')).toContain('the sandbox runs no program');
-  expect(await k('get', 'cronjobs')).toContain('the sandbox does not emulate cronjobs.batch');
+  expect(await k('logs', 'deployment/keystone-api')).toContain('sandbox');
+  expect(await k('get', 'cronjobs')).toMatch(/error: .*cronjobs\.batch/s);
 });
 
 it('lists what a deleted resource has left, and takes it away when told', async () => {
   const left = (...args: string[]): Promise<string> => plugin('leftovers', ...args);
-  expect(await left()).toBe('nothing is left of resources that are gone\n');
+  expect(JSON.parse(await left('-o', 'json'))).toEqual({ items: [] });
   expect(await k('delete', 'keystone', 'keystone', timeoutFlag)).toContain('deleted');
   await sandbox.until('nothing has it in use', async () => !/(Deployment|Pod|Job)\//.test(await left()));
   expect(await left()).toMatch(/^Keystone\/keystone +Secret\/keystone-fernet-keys +88 B/m);
-  expect(await left('--delete', 'keystone/keystone')).toContain(
-    'nothing was deleted; --yes says that it is to be done',
-  );
-  expect(await left('--delete', 'keystone/keystone', '--yes')).toContain('Secret/keystone-fernet-keys is deleted');
+  expect(await left('--delete', 'keystone/keystone')).toMatch(/error: .*--yes/);
+  expect(await k('get', 'secrets', '-o', 'name')).toContain('secret/keystone-fernet-keys');
+  expect(await left('--delete', 'keystone/keystone', '--yes')).not.toContain('error: ');
   expect(await k('get', 'secrets', '-o', 'name')).not.toContain('keystone');
   expect(await k('apply', '-f', 'samples/keystone.yaml')).toContain('created');
   await sandbox.allReady();
@@ -178,9 +181,10 @@ it('lists what a deleted resource has left, and takes it away when told', async 
 
 it('puts together what a bug report needs', async () => {
   const said = await plugin('bundle');
-  expect(said).toContain('$ kubectl openstack status -n openstack\nall 3 resources are Ready\n');
+  expect(said).toContain('$ kubectl openstack status -n openstack\n');
+  expect(said).toMatch(/✓ Keystone\/keystone +Ready/);
   expect(said).toMatch(/\$ kubectl get events .*\n(.*\n)+.*keystone\/keystone/);
-  expect(said).toMatch(/\$ kubectl logs -n openstack keystone-api-.*\n.*the sandbox runs no program/);
+  expect(said).toMatch(/\$ kubectl logs -n openstack keystone-api-.*\n.*sandbox/);
   expect(said).not.toMatch(/the server could not|unknown (flag|command)/);
 });
 

@@ -3,10 +3,16 @@ import { expect, it } from 'vitest';
 import { isNightly } from '../support/tier.ts';
 import { Sandbox } from './sandbox.ts';
 
-/** The table of docs/faults.md: the fault, whose resource shows it, and what that waits for; `…` is anything. */
+/** The first table of docs/faults.md. An object name that ends in `…` is a prefix. */
 const table = readFileSync('docs/faults.md', 'utf8');
-const visible = [...table.matchAll(/^\| `([^`]+)` +\| (\w+) +\| (.*?) +\|$/gm)].map(
-  ([, fault = '', kind = '', sentence = '']) => ({ fault, kind, sentence }),
+const visible = [...table.matchAll(/^\| `([^`]+)` +\| (\w+) +\| `(\w+)` +\| `([^`…]+)…?` +\|(.*)\|$/gm)].map(
+  ([, fault = '', kind = '', reason = '', object = '', data = '']) => ({
+    fault,
+    kind,
+    reason,
+    object,
+    data: data.replaceAll('`', '').trim(),
+  }),
 );
 const hidden = [...table.matchAll(/^\| (`[^|]*`) +\| [^|]* +\|$/gm)].flatMap(([, cell = '']) =>
   [...cell.matchAll(/`([^`]+)`/g)].map(([, fault = '']) => fault),
@@ -15,11 +21,6 @@ const hidden = [...table.matchAll(/^\| (`[^|]*`) +\| [^|]* +\|$/gm)].flatMap(([,
 // Each fault needs its own sandbox process. The gate runs one fault that is set by a flag and one that is set over HTTP.
 const sample = new Set(['image-missing:api', 'node-lost:sandbox-node']);
 const isSelected = (fault: string): boolean => isNightly || sample.has(fault);
-
-function pattern(sentence: string): RegExp {
-  const parts = sentence.split('…').map((part) => part.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&'));
-  return new RegExp(`^${parts.join('.*')}$`);
-}
 
 it('is of every fault that there is', async () => {
   const sandbox = await Sandbox.start();
@@ -34,7 +35,7 @@ it('is of every fault that there is', async () => {
 
 it.concurrent.each(visible.filter(({ fault }) => isSelected(fault)))(
   '$fault is seen, and heals',
-  async ({ fault, kind, sentence }) => {
+  async ({ fault, kind, reason, object, data }) => {
     const isLate = /^(volume|node)/.test(fault);
     const sandbox = await Sandbox.start(...(isLate ? [] : ['--fault', fault]));
     try {
@@ -44,7 +45,11 @@ it.concurrent.each(visible.filter(({ fault }) => isSelected(fault)))(
       }
       const name = `${kind.toLowerCase()}/${kind.toLowerCase()}`;
       const waitsFor = async (): Promise<string> => sandbox.kubectl('get', name, '-o', 'jsonpath={.status.waitingFor}');
-      await sandbox.until(`${kind} waits for: ${sentence}`, async () => pattern(sentence).test(await waitsFor()));
+      const cause = 'jsonpath={.status.cause.reason} {.status.cause.kind}/{.status.cause.name} {.status.waitingFor}';
+      await sandbox.until(`${kind} reports ${reason} for ${object}`, async () => {
+        const seen = await sandbox.kubectl('get', name, '-o', cause);
+        return seen.startsWith(`${reason} ${object}`) && seen.includes(data);
+      });
       // The words change as it goes on: the list has those of the moment.
       await sandbox.until('the list says the same', async () => {
         const said = await waitsFor();

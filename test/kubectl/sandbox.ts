@@ -47,7 +47,10 @@ export class Sandbox {
     if (!existsSync(kubectlPath)) throw new Error(`there is no ${kubectlPath}; cluster/build.sh cluster makes it`);
     const all = ['src/main.ts', '--sandbox', '--speed', '10', ...args];
     const sandbox = new Sandbox(spawn(process.execPath, all, { stdio: ['ignore', 'pipe', 'pipe'] }), count);
-    await sandbox.until('the samples are applied', () => sandbox.#output.split(' applied').length === applied + 1);
+    await sandbox.until(
+      'the samples are applied',
+      () => new Set(sandbox.#output.match(/(?<=\d s {2})[A-Z]\w+\/\S+/g)).size >= applied,
+    );
     return sandbox;
   }
 
@@ -59,8 +62,9 @@ export class Sandbox {
     return /KUBECONFIG=(\S+)/.exec(this.#output)?.[1] ?? '';
   }
 
+  /** The URL of the simulated API server, which is the first URL in the output. */
   get url(): string {
-    return /listens on (\S+);/.exec(this.#output)?.[1] ?? '';
+    return /http:\/\/[\d.]+:\d+/.exec(this.#output)?.[0] ?? '';
   }
 
   /** What kubectl prints; what it says on stderr too where it fails, after `error: `. */

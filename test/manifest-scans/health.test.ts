@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { testCloud } from '../support/cloud.ts';
+import { conditionOf, testCloud } from '../support/cloud.ts';
 
 function healthOf(objects: readonly KubeObject[]): readonly { status: string; message: string }[] {
   const printed = execFileSync('bash', ['cluster/python.sh', 'test/manifest-scans/requirements.txt'], {
@@ -47,6 +47,7 @@ it('Argo CD says of a resource whether it is new, on its way, well, held, change
     'Progressing',
     'Degraded',
   ]);
-  expect(found[1]?.message).toContain('Deployment/memcached: 0 of 1 replicas available');
+  expect(found[1]?.message).toContain('Deployment/memcached');
+  expect(found[1]?.message).toContain(conditionOf(seen[1], 'Ready')?.message);
   expect(found[5]?.message).toContain('elsewhere.example/memcached:1');
 });

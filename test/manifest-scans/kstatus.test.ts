@@ -65,7 +65,7 @@ describe('kstatus, by which Flux and others wait, says what is meant', () => {
 
   it('tells whoever waits in vain what is to be mended, or which resource says it', () => {
     const told = found.flatMap(({ status, message }) => (status === 'Failed' ? [message] : []));
-    expect(told.filter((text) => !/exceeded quota|"fromLater"|^\w+\/cloud-\w+ is Degraded$/.test(text))).toEqual([]);
+    expect(told.filter((text) => !/exceeded quota|"fromLater"|^\w+\/cloud-\w+\b.*\bDegraded\b/.test(text))).toEqual([]);
   });
 });
 

@@ -263,8 +263,8 @@ export function cloudScenarios(
       const { data } = (await it.need('Secret', 'cloud-rabbitmq-credentials')) as { data?: { password?: string } };
       const password = Buffer.from(data?.password ?? '', 'base64').toString();
       const log = `no such cell, and no way in with ${password}`;
-      await bench.fault(it.namespace, 'cell-setup', { fail: { exitCode: 2, log } });
-      const cause = ['Nova/cloud-nova', 'Job/cloud-nova-cell-setup', 'exit code 2', 'no way in with ***'];
+      await bench.fault(it.namespace, 'cell-setup', { fail: { exitCode: 173, log } });
+      const cause = ['Nova/cloud-nova', 'Job/cloud-nova-cell-setup', '173', 'no way in with ***'];
       await it.says('OpenStackControlPlane', 'cloud', 'Ready', ...cause);
       await it.says('OpenStackControlPlane', 'cloud', 'CoreServicesReady', 'no such cell');
       expect(JSON.stringify(await it.list('Nova'))).not.toContain(password);
@@ -274,7 +274,7 @@ export function cloudScenarios(
 
     it('waits for a Secret of the user by name, and goes on when it is there', async () => {
       const it = await cloud({ nova: { virtType: 'fake', messageQueue: { secretName: 'site-queue' } } });
-      await it.says('Nova', 'cloud-nova', 'Ready', 'Secret/site-queue', "create it with the key 'transport_url'");
+      await it.says('Nova', 'cloud-nova', 'Ready', 'SecretNotFound', 'Secret/site-queue', 'transport_url');
       await it.create('Secret', 'site-queue', {
         data: { transport_url: Buffer.from('rabbit://me:p%40ss@queue.example:5672/cloud').toString('base64') },
       });
@@ -303,7 +303,11 @@ export function cloudScenarios(
         const { [forgets]: before, ...others } = await it.jobs();
         expect(before).toBeUndefined();
         await say(1);
-        await it.says('Nova', 'cloud-nova', 'ComputesReady', `Job/${forgets} has succeeded`);
+        await it.says('Nova', 'cloud-nova', 'ComputesReady', 'True', `Job/${forgets}`);
+        await it.until(
+          `Job/${forgets} is complete`,
+          async () => conditionOf(await it.get('Job', forgets), 'Complete')?.status === 'True',
+        );
         await ready(it);
         expect(await it.jobs()).toEqual({ ...others, [forgets]: expect.any(String) as string });
         await say(2);
@@ -339,7 +343,7 @@ export function cloudScenarios(
       await ready(it);
       await bench.fault(it.namespace, 'endpoint-remove', { hang: true });
       await it.delete('OpenStackControlPlane', 'cloud');
-      await it.says('OpenStackControlPlane', 'cloud', 'Ready', 'is still there');
+      await it.says('OpenStackControlPlane', 'cloud', 'Ready', 'Terminating');
       // Services hang in their clean-up; nothing that they build on is touched.
       expect((await it.need('Keystone', 'cloud-keystone')).metadata.deletionTimestamp).toBeUndefined();
       expect((await it.need('MariaDB', 'cloud-mariadb')).metadata.deletionTimestamp).toBeUndefined();

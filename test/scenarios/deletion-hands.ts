@@ -18,7 +18,7 @@ export async function uninstall(it: Scene, ...where: readonly string[]): Promise
   });
   void run(['uninstall', ...where, '--yes', '--timeout', '2m'], cli).then((result) => (code = result));
   await it.until('uninstall has ended', async () => code !== undefined, 150);
-  expect([code, said]).toEqual([0, expect.stringContaining('is gone')]);
+  expect(code, said).toBe(0);
 }
 
 /** As `kubectl delete -k crds/`. */

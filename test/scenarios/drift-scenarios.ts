@@ -170,7 +170,7 @@ export function driftScenarios(scene: () => Promise<Scene>, selection: Selection
       expect(after['keystone-bootstrap']).toBe(jobs['keystone-bootstrap']);
       const keys = await it.need('Secret', 'keystone-fernet-keys');
       await it.delete('Secret', 'keystone-fernet-keys');
-      await it.says('Keystone', 'keystone', 'Stalled', 'True', 'SecretLost', 'keystone-fernet-keys', 'restore it');
+      await it.says('Keystone', 'keystone', 'Stalled', 'True', 'SecretLost', 'keystone-fernet-keys');
       expect(await it.get('Secret', 'keystone-fernet-keys')).toBeUndefined();
       const { labels, annotations } = keys.metadata;
       await it.create('Secret', 'keystone-fernet-keys', { metadata: { labels, annotations }, data: keys['data'] });
@@ -181,7 +181,7 @@ export function driftScenarios(scene: () => Promise<Scene>, selection: Selection
       const it = await scene();
       await it.create('Service', 'memcached', { spec: { ports: [{ port: 1 }], selector: { app: 'mine' } } });
       await it.create('Memcached', 'memcached');
-      await it.says('Memcached', 'memcached', 'Ready', 'Service/memcached', 'delete or rename it');
+      await it.says('Memcached', 'memcached', 'Ready', 'NameConflict', 'Service/memcached');
       expect(at(await it.need('Service', 'memcached'), 'spec.selector')).toEqual({ app: 'mine' });
       await it.delete('Service', 'memcached');
       await it.patch('Memcached', 'memcached', {

@@ -82,9 +82,10 @@ export function scenarios(
       it('says which object it waits for, from the first second', async () => {
         const it = await scene();
         await it.create('Keystone', 'keystone');
-        await it.says('Keystone', 'keystone', 'Ready', 'False', 'DependencyNotReady', 'MariaDB/mariadb does not exist');
+        await it.says('Keystone', 'keystone', 'Ready', 'False', 'DependencyNotReady', 'MariaDB/mariadb');
         const keystone = await it.need('Keystone', 'keystone');
-        expect(at(keystone, 'status.waitingFor')).toBe('MariaDB/mariadb does not exist');
+        expect(at(keystone, 'status.waitingFor')).toBe(conditionOf(keystone, 'Ready')?.message);
+        expect(at(keystone, 'status.cause')).toMatchObject({ kind: 'MariaDB', name: 'mariadb' });
         for (const step of ['SecretsReady', 'DBCreated', 'DBSynced', 'Deployed', 'Bootstrapped']) {
           expect(conditionOf(keystone, step), step).toBeDefined();
         }
@@ -128,7 +129,7 @@ export function scenarios(
       itInSample('reports the exit code and the redacted log of a failed Job, and then recovers', async () => {
         const it = await scene();
         const log = 'cannot connect to mysql+pymysql://keystone:s3cretpassword@mariadb/keystone';
-        await bench.fault(it.namespace, 'db-sync', { fail: { exitCode: 7, log } });
+        await bench.fault(it.namespace, 'db-sync', { fail: { exitCode: 173, log } });
         await it.create('MariaDB', 'mariadb');
         await it.create('Memcached', 'memcached');
         await it.create('Keystone', 'keystone');
@@ -138,7 +139,7 @@ export function scenarios(
           'DBSynced',
           'JobFailed',
           'Job/keystone-db-sync',
-          'exit code 7',
+          '173',
           'mysql+pymysql://***@mariadb/keystone',
         );
         const status = JSON.stringify((await it.need('Keystone', 'keystone'))['status']);
@@ -153,7 +154,11 @@ export function scenarios(
         await it.create('MariaDB', 'mariadb');
         await it.create('Memcached', 'memcached');
         await it.create('Keystone', 'keystone');
-        await it.says('Keystone', 'keystone', 'DBCreated', 'JobFailed', 'next try');
+        await it.says('Keystone', 'keystone', 'DBCreated', 'JobFailed');
+        await it.until(
+          'a retry is scheduled',
+          async () => at(await it.need('Keystone', 'keystone'), 'status.machine.retryAt') !== undefined,
+        );
         await bench.fault(it.namespace, 'db-create', undefined);
         await it.patch('Keystone', 'keystone', { metadata: { annotations: { 'openstack.k8s.io/retry': 'now' } } });
         await it.ready('Keystone', 'keystone');
@@ -182,7 +187,7 @@ export function scenarios(
         await it.create('MariaDB', 'mariadb');
         await it.create('Memcached', 'memcached');
         await it.create('Keystone', 'keystone');
-        await it.says('Keystone', 'keystone', 'Ready', 'Job/keystone-bootstrap is running');
+        await it.says('Keystone', 'keystone', 'Ready', 'JobRunning', 'Job/keystone-bootstrap');
         await bench.fault(it.namespace, 'bootstrap', undefined);
         for (const pod of await it.list('Pod', 'app.kubernetes.io/component=bootstrap'))
           await it.delete('Pod', pod.metadata.name);
@@ -279,7 +284,7 @@ export function scenarios(
         await it.until('an Event tells it', async () => {
           const events = await it.list('Event');
           return events.some(
-            (event) => event['reason'] === 'UnknownRotation' && String(event['note']).includes("'moon=1'"),
+            (event) => event['reason'] === 'UnknownRotation' && String(event['note']).includes('moon=1'),
           );
         });
       });

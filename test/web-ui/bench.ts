@@ -11,7 +11,7 @@ import { diagramFolder, loadDiagrams } from '../../src/web/diagrams.ts';
 import { renderSvg } from '../../src/web/diagram/svg.ts';
 import { style } from '../../src/web/pages/style.ts';
 import { mountWeb } from '../../src/web/web.ts';
-import { crowd, openBrowser, pageOn, untried } from './stage.ts';
+import { crowd, openBrowser, pageOn, untried, waitUntilLive } from './stage.ts';
 
 const folder = diagramFolder();
 const say = (line: string): void => console.log(line);
@@ -86,7 +86,7 @@ try {
   await serving(1_000, async (url, tell, view) => {
     const { page, context } = await pageOn(browser);
     await page.goto(`${url}/instances`);
-    await page.locator('#live', { hasText: 'live' }).waitFor();
+    await waitUntilLive(page);
     await page.evaluate(() => {
       const seen: number[] = [];
       const frames: number[] = [];

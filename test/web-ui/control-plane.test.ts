@@ -1,6 +1,6 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { axe, openBrowser, pageOn, Stage, stateOf, until } from './stage.ts';
+import { axe, numbersIn, openBrowser, pageOn, Stage, stateOf, until } from './stage.ts';
 
 let browser: Browser;
 let stage: Stage;
@@ -14,7 +14,7 @@ beforeAll(async () => {
   stage = await Stage.open();
   stage.world.faults.begin(fault);
   await stage.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
-  const isHeld = (): boolean => /^Neutron.*BackOff/.test(status().waitingFor ?? '') && status().progress === '8/9';
+  const isHeld = (): boolean => /Neutron.*BackOff/.test(status().waitingFor ?? '') && status().progress === '8/9';
   await until('all but Neutron is Ready', isHeld);
 });
 afterAll(async () => {
@@ -57,14 +57,14 @@ it('the root cause is one click away, and when it is mended the page follows to 
   await page.locator('#cause a').click();
   await page.waitForURL(/Neutron\/openstack\/cloud-neutron$/);
   // The reason alternates between ErrImagePull and ImagePullBackOff.
-  await page.locator('#sentence', { hasText: /Deployment\/cloud-neutron-server: .*BackOff/ }).waitFor();
+  await page.locator('#sentence', { hasText: /Deployment\/cloud-neutron-server\b.*BackOff/ }).waitFor();
   await page.goto(stage.url + path);
   stage.world.faults.end(fault);
   await until('it is Ready', () => stateOf(stage.cr('OpenStackControlPlane', 'cloud')) === 'Ready');
   await page.locator('.diagram .here[data-state="Ready"]').waitFor();
   await page.locator('#services .card.done').nth(8).waitFor();
-  expect(await page.locator('#services h2').innerText()).toContain('9 of 9 Ready');
-  expect(await page.locator('#sentence').innerText()).toBe('it is Ready and waits for nothing');
+  expect(numbersIn(await page.locator('#services h2').innerText())).toEqual([9, 9]);
+  expect(await page.locator('#sentence.done').innerText()).toBe(await stage.message(path));
   expect(await page.locator('#cause').count()).toBe(0);
   expect(troubles).toEqual([]);
   await context.close();

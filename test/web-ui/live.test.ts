@@ -1,6 +1,6 @@
 import type { Browser, Response } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { openBrowser, pageOn, Stage, stateOf, until } from './stage.ts';
+import { numbersIn, openBrowser, pageOn, Stage, stateOf, until, waitUntilLive } from './stage.ts';
 
 let browser: Browser;
 const keystone = '/instances/Keystone/openstack/keystone';
@@ -43,19 +43,19 @@ it('A5, A6: a bring-up is followed live: each state as it comes, with no reload,
     seen: (globalThis as unknown as { seen: string[] }).seen,
     isSame: (globalThis as unknown as { isSame?: boolean }).isSame,
     scroll: window.scrollY,
-    focus: document.activeElement?.textContent,
+    focus: document.activeElement?.getAttribute('href'),
   }));
   expect(after.isSame).toBe(true);
   // The browser keeps what is seen in its place as lines come and go above it.
   expect(after.scroll).toBeGreaterThan(100);
-  expect(after.focus).toBe('What if?');
+  expect(after.focus).toBe(`${keystone}/whatif`);
   const { items } = await stage.json<{ items: { to: string }[] }>(`${keystone}/history`);
   // What is seen is in order, and the end is reached; a state may pass in less than a look.
   const order = ['Pending', ...items.map(({ to }) => to)];
   const places = after.seen.filter((state) => state !== '').map((state) => order.indexOf(state));
   expect([...places].sort((a, b) => a - b)).toEqual(places);
   expect(places.length).toBeGreaterThan(2);
-  expect(await page.locator('#sentence').innerText()).toBe('it is Ready and waits for nothing');
+  expect(await page.locator('#sentence.done').innerText()).toBe(await stage.message(keystone));
   expect(troubles).toEqual([]);
   await context.close();
   await stage.close();
@@ -68,17 +68,11 @@ it('A8: why names the term that is false, the fact, its value and the object; an
   await until('it waits', () => stateOf(stage.cr('Keystone')) === 'SecretsReady');
   await page.goto(stage.url + keystone);
   const no = page.locator('.card .terms .no').first();
-  await until('the page says so', async () =>
-    ((await no.textContent()) ?? '').includes('MariaDB/mariadb does not exist'),
-  );
-  expect(((await no.textContent()) ?? '').replaceAll(/\s+/g, ' ')).toContain(
-    'done(DBCreated): DBCreated.is is blocked, wanted done · MariaDB/mariadb does not exist',
-  );
+  await until('the page says so', async () => ((await no.textContent()) ?? '').includes('MariaDB/mariadb'));
+  expect(await no.locator('code').allTextContents()).toEqual(['done(DBCreated)', 'DBCreated.is', 'blocked', 'done']);
   const link = page.locator('.card a', { hasText: 'MariaDB/mariadb' });
   expect(await link.getAttribute('href')).toBe('/instances/MariaDB/openstack/mariadb');
-  expect(await page.locator('#sentence').innerText()).toBe(
-    (await stage.json<{ sentence: string }>(`${keystone}/why`)).sentence,
-  );
+  expect(await page.locator('#sentence').innerText()).toBe(await stage.message(keystone));
   expect(await page.locator('[data-edge="SecretsReady>DBCreated"]').getAttribute('class')).toContain('held');
   await stage.apply('MariaDB');
   await stage.apply('Memcached');
@@ -104,11 +98,12 @@ it('A9: the next try is counted down, and its number is the one of the status', 
   await page.goto(stage.url + keystone);
   for (const seconds of [9, 4]) {
     await page.clock.setFixedTime(Date.parse(machine().retryAt ?? '') - seconds * 1000);
-    await page.locator('time[data-until]', { hasText: `in ${seconds} s` }).waitFor();
+    await page.locator('time[data-until]', { hasText: new RegExp(`^\\D*${seconds}\\D*$`) }).waitFor();
   }
-  expect(await page.locator('main').innerText()).toContain(
-    `Failed tries: ${machine().attempts?.['db-sync']?.failures}`,
-  );
+  const withoutTimes = await page
+    .locator('p:has(> time[data-until])')
+    .evaluate(({ childNodes }) => [...childNodes].map((node) => (node instanceof Text ? node.data : ' ')).join(''));
+  expect(numbersIn(withoutTimes)).toEqual([machine().attempts?.['db-sync']?.failures]);
   await context.close();
   await stage.close();
 });
@@ -118,9 +113,9 @@ it('A10: a server that goes away is said to be, and nothing is lost when it come
   await stage.bringUp();
   const { page, context } = await pageOn(browser);
   await page.goto(`${stage.url}/instances`);
-  await page.locator('#live', { hasText: 'live' }).waitFor();
+  await waitUntilLive(page);
   const port = await stage.closeHttp();
-  await page.locator('#stale', { hasText: 'Live updates are lost' }).waitFor();
+  await page.locator('#stale:not(:empty)').waitFor();
   await stage.apply('Memcached', 'meanwhile');
   await until('it is Ready', () => stateOf(stage.cr('Memcached', 'meanwhile')) === 'Ready');
   await stage.openHttp(port, true);
@@ -148,7 +143,7 @@ it('A21: an update takes nothing away that the reader opened, selected, scrolled
   };
   const selection = () => page.evaluate(() => getSelection()?.toString());
   await page.goto(stage.url + keystone);
-  await page.locator('#live', { hasText: 'live' }).waitFor();
+  await waitUntilLive(page);
   await page.locator('#yaml summary').click();
   await page.locator('#ways summary').click();
   await page.evaluate(() => {
@@ -176,7 +171,7 @@ it('A21: an update takes nothing away that the reader opened, selected, scrolled
   await page.locator('#yaml-text', { hasText: 'reconcile-at: two' }).waitFor();
 
   await page.goto(`${stage.url}/instances`);
-  await page.locator('#live', { hasText: 'live' }).waitFor();
+  await waitUntilLive(page);
   await page.locator('input[name=state]').fill('DBSy');
   await page.locator('select[name=kind]').selectOption('Nova');
   await stage.apply('Memcached', 'another');

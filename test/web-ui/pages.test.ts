@@ -3,7 +3,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { everything } from '../../src/web/access/access.ts';
 import { mermaidScript } from './mermaid.ts';
-import { axe, crowd, openBrowser, pageOn, serve, Stage, stateOf, until } from './stage.ts';
+import { axe, crowd, numbersIn, openBrowser, pageOn, serve, Stage, stateOf, until } from './stage.ts';
 
 let browser: Browser;
 let stage: Stage;
@@ -47,11 +47,11 @@ describe.each(['light', 'dark'] as const)('%s', (colorScheme) => {
 it('A3: without a script the overview, a machine and a resource say what they have to', async () => {
   const { page, context } = await pageOn(browser, { javaScriptEnabled: false });
   await page.goto(`${stage.url}/`);
-  expect(await page.locator('h1').textContent()).toBe('All 3 resources are Ready');
+  expect(numbersIn(await page.locator('h1').textContent())).toEqual([3]);
   await page.goto(`${stage.url}/machines/Keystone`);
-  expect(await page.locator('a[data-state="Ready"]').getAttribute('aria-label')).toBe('Ready, 1');
+  expect(await page.locator('a[data-state="Ready"]').getAttribute('aria-label')).toMatch(/^Ready\D+1\D*$/);
   await page.goto(stage.url + keystone);
-  expect(await page.locator('#sentence').innerText()).toBe('it is Ready and waits for nothing');
+  expect(await page.locator('#sentence.done').innerText()).toBe(await stage.message(keystone));
   expect(await page.locator('.diagram .here').getAttribute('data-state')).toBe('Ready');
   await context.close();
 });
@@ -104,7 +104,7 @@ it('A7: a count in a diagram, the list behind it and the API agree', async () =>
   await page.locator('#rows').waitFor();
   expect(new URL(page.url()).search).toBe('?kind=Keystone&state=Ready');
   expect(await page.locator('#rows tr').count()).toBe(1);
-  expect(await page.locator('#count').innerText()).toBe('1 resource');
+  expect(numbersIn(await page.locator('#count').innerText())).toEqual([1]);
   const { metadata } = await stage.json<{ metadata: { total: number } }>('/instances?kind=Keystone&state=Ready');
   expect(metadata.total).toBe(1);
   await context.close();
@@ -118,7 +118,8 @@ it('A11: replay ends where the resource is, and each step back shows the state o
     expect(await page.locator('.diagram .here').getAttribute('data-state')).toBe(to);
   }
   expect(items.at(-1)?.to).toBe(stateOf(stage.cr('Keystone')));
-  expect(await page.locator('.history').textContent()).not.toContain('no such arrow');
+  const unknownTransitions = page.locator('.history li:has(em.no) strong');
+  expect(await unknownTransitions.allTextContents()).toEqual([]);
   // A passage of an older machine, which today's does not have.
   const admin = stage.world.client({ manager: 'kubectl' });
   const cr = await stage.apply('Memcached', 'old');
@@ -136,7 +137,7 @@ it('A11: replay ends where the resource is, and each step back shows the state o
     { subresource: 'status' },
   );
   await page.goto(`${stage.url}/instances/Memcached/openstack/old`);
-  expect(await page.locator('.history').textContent()).toContain("today's machine has no such arrow");
+  expect(await unknownTransitions.allTextContents()).toEqual(['Elsewhere']);
   expect(cr.metadata.name).toBe('old');
   await context.close();
 });
@@ -194,7 +195,7 @@ it('A14: everything is reached with the keyboard alone', async () => {
   await page.goto(stage.url + keystone);
   await page.locator('.diagram .here').focus();
   expect(await page.locator('#live').getAttribute('aria-live')).toBe('polite');
-  const focused = () => page.evaluate(() => document.activeElement?.textContent.trim().split(' (')[0]);
+  const focused = () => page.evaluate(() => document.activeElement?.getAttribute('download'));
   await page.keyboard.press('Tab');
   expect(await page.evaluate(() => document.activeElement?.getAttribute('href'))).toContain('?seq=');
   await page.locator('#ways summary').focus();
@@ -202,7 +203,7 @@ it('A14: everything is reached with the keyboard alone', async () => {
   expect(await page.locator('#ways').getAttribute('open')).toBe('');
   await page.locator('a[download$=".svg"]').focus();
   await page.keyboard.press('Tab');
-  expect(await focused()).toBe('Mermaid');
+  expect(await focused()).toBe('Keystone-keystone.mmd');
   await context.close();
 });
 
@@ -218,7 +219,7 @@ it('A15: a diagram goes along as SVG and PNG', async () => {
     expect(parsed).toBe('svg');
   }
   await page.goto(stage.url + keystone);
-  const [drawing] = await Promise.all([page.waitForEvent('download'), page.getByText('SVG', { exact: true }).click()]);
+  const [drawing] = await Promise.all([page.waitForEvent('download'), page.locator('a[download$=".svg"]').click()]);
   expect(drawing.suggestedFilename()).toBe('Keystone-keystone.svg');
   expect(readFileSync(await drawing.path(), 'utf8')).toMatch(/class="state done here"\s+data-state="Ready"/);
   const [download] = await Promise.all([page.waitForEvent('download'), page.locator('[data-png]').click()]);
@@ -365,7 +366,7 @@ it('A20: with 10,000 resources every page stays small', async () => {
     expect(nodes, path).toBeLessThanOrEqual(1_500);
   }
   await page.goto(`${http.url}/instances`);
-  expect(await page.locator('#count').innerText()).toBe('10000 resources');
+  expect(numbersIn(await page.locator('#count').innerText())).toEqual([10_000]);
   await page.locator('[rel=next]').click();
   expect(await page.locator('#rows tr').first().textContent()).toContain('cache-');
   await context.close();

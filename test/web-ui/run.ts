@@ -1,7 +1,7 @@
 /** Takes the screenshots for the documentation: `npx node test/web-ui/run.ts [FOLDER]`. Defaults to docs/pictures. */
 import { join } from 'node:path';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { openBrowser, pageOn, Stage, stateOf, until } from './stage.ts';
+import { openBrowser, pageOn, Stage, stateOf, until, waitUntilLive } from './stage.ts';
 
 const folder = process.argv[2] ?? 'docs/pictures';
 const stage = await Stage.open();
@@ -12,7 +12,7 @@ const statusOf = (cr: KubeObject | undefined) => (cr?.['status'] ?? {}) as { wai
 async function shoot(name: string, path: string, colorScheme: 'light' | 'dark', height: number): Promise<void> {
   const { page, context } = await pageOn(browser, { colorScheme, viewport: { width: 1280, height } });
   await page.goto(stage.url + path);
-  await page.locator('#live', { hasText: 'live' }).waitFor();
+  await waitUntilLive(page);
   await page.screenshot({ path: join(folder, `${name}.png`) });
   await context.close();
 }
@@ -22,7 +22,7 @@ try {
   await stage.apply('OpenStackControlPlane', 'cloud', cloud);
   await until('all but Neutron is Ready', () => {
     const { waitingFor = '', progress } = statusOf(stage.cr('OpenStackControlPlane', 'cloud'));
-    return /^Neutron.*BackOff/.test(waitingFor) && progress === '8/9';
+    return /Neutron.*BackOff/.test(waitingFor) && progress === '8/9';
   });
   await shoot('control-plane', '/instances/OpenStackControlPlane/openstack/cloud', 'light', 900);
   stage.world.faults.begin('image-missing:cloud-keystone-db-sync');

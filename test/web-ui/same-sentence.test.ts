@@ -2,6 +2,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { run } from '../../src/cli/run.ts';
 import { Builtin } from '../../src/kube/object.ts';
+import type { Status } from '../../src/machines/engine/status/stored.ts';
 import { systemClock } from '../../src/runtime/system.ts';
 import { anAuthority, signedBy } from '../support/certificates.ts';
 import { cliFor } from '../support/cli.ts';
@@ -36,44 +37,64 @@ const signed =
   };
 const ended = anAuthority(Date.parse('2020-02-03'));
 
+interface ExpectedCause {
+  readonly reason: string;
+  /** `Kind/name` of the involved object, or a prefix of it. The message must include it too. */
+  readonly object: string;
+  /** Data that the message must include. */
+  readonly data: readonly string[];
+}
+
 /** What holds a resource, and the true cause: the object, and what is the matter with it. Of a Keystone unless said. */
 const causes: readonly [
   what: string,
   hold: (stage: Stage) => Promise<unknown>,
-  cause: RegExp,
+  cause: ExpectedCause,
   kind?: string,
   name?: string,
 ][] = [
   [
     'an image that is not there',
     fault('image-missing:db-sync'),
-    /^Job\/keystone-db-sync waits: Pod\/keystone-db-sync-\w+: (ErrImagePull|ImagePullBackOff) /,
+    { reason: 'ImagePullBackOff', object: 'Pod/keystone-db-sync-', data: ['Job/keystone-db-sync', 'ImagePullBackOff'] },
   ],
   [
     'an API that crashes',
     fault('pod-crash:api'),
-    /^Deployment\/keystone-api: .*Pod\/keystone-api-\S+.*CrashLoopBackOff/,
+    { reason: 'CrashLoopBackOff', object: 'Pod/keystone-api-', data: ['Deployment/keystone-api', 'CrashLoopBackOff'] },
   ],
-  ['an API that does not answer', fault('pod-not-ready:api'), /^Deployment\/keystone-api: 0 of 1 replicas available/],
+  [
+    'an API that does not answer',
+    fault('pod-not-ready:api'),
+    { reason: 'RollingOut', object: 'Deployment/keystone-api', data: ['0', '1'] },
+  ],
   [
     'a Job that fails',
     fault('job-fail:db-sync'),
-    /^Job\/keystone-db-sync failed \(try \d+\): Pod\/keystone-db-sync-\w+ ended with exit code 1/,
+    { reason: 'JobFailed', object: 'Job/keystone-db-sync', data: ['Pod/keystone-db-sync-'] },
   ],
-  ['a Job that hangs', fault('job-hang:db-create'), /^Job\/keystone-db-create is running/],
-  ['a MariaDB that is not there', (stage) => stage.apply('Keystone'), /^MariaDB\/mariadb does not exist$/],
+  [
+    'a Job that hangs',
+    fault('job-hang:db-create'),
+    { reason: 'JobRunning', object: 'Job/keystone-db-create', data: [] },
+  ],
+  [
+    'a MariaDB that is not there',
+    (stage) => stage.apply('Keystone'),
+    { reason: 'DependencyNotReady', object: 'MariaDB/mariadb', data: [] },
+  ],
   [
     'a Memcached that is not there',
     async (stage) => {
       await stage.apply('MariaDB');
       await stage.apply('Keystone');
     },
-    /^Memcached\/memcached does not exist$/,
+    { reason: 'DependencyNotReady', object: 'Memcached/memcached', data: [] },
   ],
   [
     'a MariaDB whose image is not there',
     fault('image-missing:server'),
-    /^MariaDB\/mariadb is not Ready: StatefulSet\/mariadb: .*(ErrImagePull|ImagePullBackOff)/,
+    { reason: 'DependencyNotReady', object: 'MariaDB/mariadb', data: ['StatefulSet/mariadb', 'ImagePull'] },
   ],
   [
     'a Secret that nobody has made',
@@ -82,7 +103,7 @@ const causes: readonly [
       await stage.apply('Memcached');
       await stage.apply('Keystone', 'keystone', { adminPasswordSecretName: 'site-admin' });
     },
-    /^Secret\/site-admin, named in spec\.adminPasswordSecretName, does not exist; create it with the key 'password'$/,
+    { reason: 'SecretNotFound', object: 'Secret/site-admin', data: ['spec.adminPasswordSecretName', 'password'] },
   ],
   [
     'a Secret without its key',
@@ -95,27 +116,27 @@ const causes: readonly [
       await stage.apply('Memcached');
       await stage.apply('Keystone', 'keystone', { adminPasswordSecretName: 'site-admin' });
     },
-    /^Secret\/site-admin.* has no key 'password'/,
+    { reason: 'SecretKeyNotFound', object: 'Secret/site-admin', data: ['password'] },
   ],
   [
     'an issuer without cert-manager',
     signed({ issuerRef: { name: 'site' } }),
-    /does not know Certificate of cert-manager/,
+    { reason: 'KindMissing', object: 'Certificate', data: ['cert-manager'] },
   ],
   [
     'an authority that is not there',
     signed({ caSecretName: 'mine' }),
-    /^Secret\/mine, named in spec\.tls\.caSecretName/,
+    { reason: 'SecretNotFound', object: 'Secret/mine', data: ['spec.tls.caSecretName'] },
   ],
   [
     'an authority that is none',
     signed({ caSecretName: 'mine' }, signedBy(anAuthority(), ['example.org'])),
-    /'CN=member' is no authority/,
+    { reason: 'CertificateInvalid', object: 'Secret/mine', data: ['CN=member'] },
   ],
   [
     'an authority that has ended',
     signed({ caSecretName: 'mine' }, { 'tls.crt': ended.certificate, 'tls.key': ended.key }),
-    /has ended at 2020-02-03/,
+    { reason: 'CertificateExpired', object: 'Secret/mine', data: ['2020-02-03'] },
   ],
   [
     'a service of a control plane whose image is not there',
@@ -123,7 +144,11 @@ const causes: readonly [
       stage.world.faults.begin('image-missing:cloud-neutron-server');
       await stage.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
     },
-    /^Neutron\/cloud-neutron is not Ready: Deployment\/cloud-neutron-server: .*Pod\/\S+ (ErrImagePull|ImagePullBackOff)/,
+    {
+      reason: 'DependencyNotReady',
+      object: 'Neutron/cloud-neutron',
+      data: ['Deployment/cloud-neutron-server', 'Pod/', 'ImagePull'],
+    },
     'OpenStackControlPlane',
     'cloud',
   ],
@@ -136,9 +161,16 @@ it.each(causes)(
     const { page, context } = await pageOn(browser);
     try {
       await hold(stage);
-      const status = (): string =>
-        (stage.cr(kind, name)?.['status'] as { waitingFor?: string } | undefined)?.waitingFor ?? '';
-      await until(`it waits for ${String(cause)}, not for: ${status()}`, () => cause.test(status()));
+      const status = (): Partial<Status> => stage.cr(kind, name)?.['status'] ?? {};
+      const hasCause = (): boolean => {
+        const { cause: found, waitingFor = '' } = status();
+        return (
+          found?.reason === cause.reason &&
+          `${found.kind}/${found.name}`.startsWith(cause.object) &&
+          [cause.object, ...cause.data].every((part) => waitingFor.includes(part))
+        );
+      };
+      await until(`the status reports ${JSON.stringify(cause)}`, hasCause);
       const path = `/instances/${kind}/openstack/${name}`;
       await page.goto(stage.url + path);
       const said = async (): Promise<string[]> => {
@@ -148,16 +180,22 @@ it.each(causes)(
           ['why', kind, name],
           cliFor(place, (text) => void (printed += text)),
         );
-        const { sentence } = await stage.json<{ sentence: string }>(`${path}/why`);
-        return [status(), sentence, await page.locator('#sentence').innerText(), printed.split('\n')[1] ?? ''];
+        const fromApi = await stage.message(path);
+        return [
+          status().waitingFor ?? '',
+          fromApi,
+          await page.locator('#sentence').innerText(),
+          printed.split('\n')[1] ?? '',
+        ];
       };
       // A back-off changes the words from time to time: they have to agree, and to be of the cause, at one and the same moment.
       let last: string[] = [];
-      await until(
-        'all say the same',
-        async () => new Set((last = await said())).size === 1 && cause.test(last[0] ?? ''),
-      ).catch(() => expect(last).toEqual(last.map(() => last[0])));
-      expect(last[0]).toMatch(cause);
+      await until('all say the same', async () => new Set((last = await said())).size === 1 && hasCause()).catch(
+        (error: unknown) => {
+          expect(last).toEqual(last.map(() => last[0]));
+          throw error;
+        },
+      );
     } finally {
       await context.close();
       await stage.close();

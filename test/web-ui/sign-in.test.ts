@@ -1,3 +1,4 @@
+import type { Locator } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
 import { everything, tokenOf, type Access } from '../../src/web/access/access.ts';
 import { Problem } from '../../src/web/api/problem.ts';
@@ -6,7 +7,7 @@ import { axe, crowd, openBrowser, pageOn, serve, untried } from './stage.ts';
 const access: Access = (request) =>
   tokenOf(request) === 'good'
     ? Promise.resolve(everything)
-    : Promise.reject(new Problem(401, 'Who are you?', 'nobody knows'));
+    : Promise.reject(new Problem(401, 'Who are you?', 'invalid token'));
 
 it('signs in and out by its own forms, with the Origin that a browser gives them', async () => {
   const browser = await openBrowser();
@@ -17,18 +18,21 @@ it('signs in and out by its own forms, with the Origin that a browser gives them
     await http.close(0);
   });
   const { page } = await pageOn(browser);
-  const press = async (name: string): Promise<string> => {
-    await Promise.all([page.waitForEvent('load'), page.getByRole('button', { name }).click()]);
+  const signIn = page.locator('form[action="/sign-in"]');
+  const signOut = page.locator('form[action="/sign-out"]');
+  const token = signIn.getByLabel(/\S/);
+  const submit = async (form: Locator): Promise<string> => {
+    await Promise.all([page.waitForEvent('load'), form.getByRole('button').click()]);
     return page.locator('main').innerText();
   };
   await page.goto(http.url);
-  await page.getByLabel('Token').fill('bad');
-  expect(await press('Sign in')).toContain('It was not taken');
-  expect(await page.getByRole('button', { name: 'Sign out' }).count()).toBe(0);
-  await page.getByLabel('Token').fill('good');
-  expect(await press('Sign in')).toContain('cache-00000');
+  await token.fill('bad');
+  expect(await submit(signIn)).toContain('invalid token');
+  expect(await signOut.count()).toBe(0);
+  await token.fill('good');
+  expect(await submit(signIn)).toContain('cache-00000');
   expect(await axe(page)).toEqual([]);
-  await press('Sign out');
+  await submit(signOut);
   await page.goto(http.url);
   expect(page.url()).toBe(`${http.url}/sign-in`);
 });

@@ -57,6 +57,16 @@ export async function pageOn(
   return { page, context, troubles };
 }
 
+/** Waits until the page is connected to the event stream. */
+export function waitUntilLive(page: Page): Promise<void> {
+  return page.locator('body:not(.stale) #live:not(:empty)').waitFor();
+}
+
+/** Returns the integers in a text, in order. */
+export function numbersIn(text: string | null): number[] {
+  return (text?.match(/\d+/g) ?? []).map(Number);
+}
+
 /** axe-core's findings, in a line each. */
 export async function axe(page: Page): Promise<string[]> {
   // The page's CSP blocks script tags, but not evaluated code.
@@ -137,6 +147,11 @@ export class Stage {
   async json<T>(path: string): Promise<T> {
     const response = await fetch(`${this.url}/api/v1${path}`);
     return (await response.json()) as T;
+  }
+
+  /** Returns the status message that the HTTP API reports for the resource at `path`. */
+  async message(path: string): Promise<string> {
+    return (await this.json<{ sentence: string }>(`${path}/why`)).sentence;
   }
 
   /** As if the process had ended. */

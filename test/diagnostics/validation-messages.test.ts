@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { fill } from '../../src/machines/engine/text.ts';
+import { kinds } from '../../src/machines/index.ts';
+import { definitionOf } from '../api-server/refusals.ts';
+import { placesOf } from '../api-server/refusals/places.ts';
+import { hostile } from '../config-escaping/hostile.ts';
+
+// These snapshots record the wording. Other tests check which rule rejects which value.
+
+it('reports the expected message for each CRD validation rule', async () => {
+  const fieldsByMessage = new Map<string, Set<string>>();
+  for (const { path, rules } of kinds.flatMap(({ type }) => placesOf(definitionOf(type.kind)))) {
+    for (const { messageExpression = '', message = messageExpression } of rules) {
+      const field = path.replace(/\.\*$/, '[*]').split('.').at(-1) ?? '';
+      fieldsByMessage.set(message, (fieldsByMessage.get(message) ?? new Set<string>()).add(field));
+    }
+  }
+  const entries = [...fieldsByMessage].map(([message, fields]) => `${[...fields].join(', ')}\n  ${message}\n`);
+  await expect(entries.join('')).toMatchFileSnapshot('__snapshots__/crd-validation-messages.txt');
+});
+
+it('reports the expected message for each Secret value that cannot be encoded', async () => {
+  const entries = hostile.flatMap(({ what, value, refused }) => {
+    const messages = (refused?.as ?? []).map((as) => {
+      try {
+        return fill([{ secret: 'given', key: 'password', as }], () => value);
+      } catch (error) {
+        return String(error);
+      }
+    });
+    return [...new Set(messages)].map((message) => `${what}\n  ${message}\n`);
+  });
+  await expect(entries.join('')).toMatchFileSnapshot('__snapshots__/secret-value-messages.txt');
+});
