@@ -1,0 +1,111 @@
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { createVitest, type TestCase, type TestSpecification, type Vitest } from 'vitest/node';
+import { operatorMutations } from './operator-mutations.ts';
+import { Workspace } from './workspace.ts';
+
+/** The Vitest projects that the gate runs. */
+const gateProjects = /^(unit|sim|integration:.+|ui)$/;
+
+let workspace: Workspace;
+/** One instance runs all detecting tests, so that each module is transformed once. */
+let vitest: Vitest;
+let testFiles: TestSpecification[];
+/** The project of the detecting test, for each detected mutation. */
+const detectedIn: string[] = [];
+
+beforeAll(async () => {
+  const originalDirectory = process.cwd();
+  workspace = new Workspace();
+  // Tests read files relative to the working directory.
+  process.chdir(workspace.root);
+  // A detecting test then runs with the same sample as in the gate.
+  vi.stubEnv('TEST_TIER', 'gate');
+  vi.stubEnv('TEST_SEED', undefined);
+  vitest = await createVitest({ watch: false, cache: false, includeTaskLocation: true, reporters: [{}] });
+  await vitest.standalone();
+  testFiles = await vitest.globTestSpecifications();
+  return async () => {
+    await vitest.close();
+    process.chdir(originalDirectory);
+    workspace.remove();
+  };
+});
+
+afterAll(() => {
+  const byGate = detectedIn.filter((project) => gateProjects.test(project));
+  const projects = [...Map.groupBy(byGate, String)].map(([project, { length }]) => `${project}: ${length}`);
+  console.log(
+    `Operator mutations: ${detectedIn.length} of ${operatorMutations.length} detected, ` +
+      `${byGate.length} by the gate alone (${projects.join(', ')}).`,
+  );
+});
+
+it.for(operatorMutations.map((mutation) => [mutation.id, mutation] as const))('%s', async ([, mutation]) => {
+  const changes = workspace.mutate(mutation);
+  const detector = await findDetector(mutation.id);
+  expect(await runBaseline(detector), 'The detecting test must pass without the mutation').toEqual([]);
+
+  const invalidate = (): void => changes.forEach((_, path) => vitest.invalidateFile(path));
+  invalidate();
+  const errors = await workspace.withChanges(changes, () => run(detector)).finally(invalidate);
+
+  expect(errors, `The detecting test must fail on this bug: ${mutation.description}`).not.toEqual([]);
+  const crashes = errors.filter(({ name }) => name !== 'AssertionError');
+  expect(crashes, 'The detecting test must fail on an assertion, not crash').toEqual([]);
+  detectedIn.push(detector.project.name);
+});
+
+interface Failure {
+  readonly name?: string | undefined;
+  readonly message: string;
+}
+
+/** Selects the first test below the `detects-mutation` comment. For a table, it selects all rows. */
+async function findDetector(id: string): Promise<TestSpecification> {
+  const markers = workspace.findMarkers(id);
+  const [marker] = markers;
+  const file = testFiles.find(({ moduleId }) => moduleId === marker?.path);
+  const lines = file === undefined ? [] : await listTestLines(file);
+  const line = lines.find((candidate) => candidate > (marker?.line ?? 0));
+  if (file === undefined || line === undefined || markers.length > 1) {
+    throw new Error(
+      `Exactly one test must have the comment "// detects-mutation: ${id}" above it. ` +
+        `Found ${markers.length} such comments. See test/mutation/README.md.`,
+    );
+  }
+  return file.project.createSpecification(file.moduleId, { testLines: [line] });
+}
+
+const listTestLines = memoize(async (file) => {
+  await vitest.collectTests([file]);
+  const { tests, errors } = resultsOf(file);
+  expect(errors, `${file.moduleId} must load without the mutation`).toEqual([]);
+  return tests.map(({ location }) => location?.line ?? 0).toSorted((a, b) => a - b);
+});
+
+const runBaseline = memoize(run);
+
+/** Runs the selected tests and returns their errors, including errors in hooks and imports. */
+async function run(specification: TestSpecification): Promise<Failure[]> {
+  const { unhandledErrors } = await vitest.runTestSpecifications([specification]);
+  const errors = [...resultsOf(specification).errors, ...(unhandledErrors as Failure[])];
+  return errors.map(({ name, message }) => ({ name, message }));
+}
+
+function resultsOf({ testModule, moduleId }: TestSpecification): { tests: TestCase[]; errors: Failure[] } {
+  if (testModule === undefined) throw new Error(`Vitest reported no result for ${moduleId}`);
+  const tests = [...testModule.children.allTests()];
+  const suiteErrors = [testModule, ...testModule.children.allSuites()].flatMap((suite) => suite.errors());
+  return { tests, errors: [...suiteErrors, ...tests.flatMap((test) => test.result().errors ?? [])] };
+}
+
+/** Several mutations can share a test file or a test. */
+function memoize<T>(compute: (specification: TestSpecification) => T): (specification: TestSpecification) => T {
+  const results = new Map<string, T>();
+  return (specification) => {
+    const key = `${specification.moduleId}:${specification.testLines?.join()}`;
+    const result = results.get(key) ?? compute(specification);
+    results.set(key, result);
+    return result;
+  };
+}

@@ -1,0 +1,62 @@
+import { execFileSync } from 'node:child_process';
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { lineAt, mutate, type Files, type Mutation } from './mutation.ts';
+
+/** A temporary copy of the working tree, without the files that Git ignores. All paths are absolute. */
+export class Workspace {
+  readonly root = realpathSync(mkdtempSync(join(tmpdir(), 'mutation-')));
+  readonly #sources = new Map<string, string>();
+  readonly #tests = new Map<string, string>();
+
+  constructor() {
+    const listed = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], {
+      encoding: 'utf8',
+    });
+    for (const file of listed.split('\0').filter((name) => name !== 'node_modules' && existsSync(name))) {
+      const path = join(this.root, file);
+      cpSync(file, path, { recursive: true, verbatimSymlinks: true });
+      if (!/\.(ts|py|sh)$/.test(file)) continue;
+      if (file.startsWith('test/') || file.endsWith('.test.ts')) this.#tests.set(path, readFileSync(path, 'utf8'));
+      else if (file.startsWith('src/')) this.#sources.set(path, readFileSync(path, 'utf8'));
+    }
+    symlinkSync(resolve('node_modules'), join(this.root, 'node_modules'));
+  }
+
+  /** Returns the files that the mutation changes, without writing them. Throws if the mutation is stale. */
+  mutate(mutation: Mutation): Files {
+    return mutate(this.#sources, mutation);
+  }
+
+  /** Writes the changed source files, runs `action` and restores the files. */
+  async withChanges<T>(changes: Files, action: () => Promise<T>): Promise<T> {
+    for (const [path, text] of changes) writeFileSync(path, text);
+    try {
+      return await action();
+    } finally {
+      for (const [path, text] of this.#sources) if (changes.has(path)) writeFileSync(path, text);
+    }
+  }
+
+  /** Returns the position of every `detects-mutation: <id>` comment. Lines are 1-based. */
+  findMarkers(id: string): { path: string; line: number }[] {
+    const marker = new RegExp(`detects-mutation: ${id}$`, 'gm');
+    return [...this.#tests].flatMap(([path, text]) =>
+      [...text.matchAll(marker)].map(({ index }) => ({ path, line: lineAt(text, index) })),
+    );
+  }
+
+  remove(): void {
+    rmSync(this.root, { recursive: true });
+  }
+}
