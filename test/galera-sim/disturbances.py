@@ -6,6 +6,8 @@ def some(world):
     return world.random.choice(there) if there else None
 
 
+# detects-mutation: running-member-in-election
+# detects-mutation: last-member-never-restarts
 def server_dies(world, pod):
     if pod.server:
         pod.server.kill()
@@ -30,6 +32,7 @@ def volume_is_lost(world, pod):
     world.group.give_up()
 
 
+# detects-mutation: returning-writer-keeps-role
 def stands_still(world, pod):
     """As when its machine is moved."""
     pod.process.still_until = world.clock.now + world.random.choice([2, 8, 60])
@@ -42,6 +45,7 @@ def server_hangs(world, pod):
         pod.server.silent_until = world.clock.now + world.random.choice([3, 20, 400])
 
 
+# detects-mutation: dropped-member-never-rejoins
 def drops_out(world, pod):
     """Its server runs on, and speaks to no other any more."""
     if pod.server and pod.server.can_write():
@@ -49,17 +53,20 @@ def drops_out(world, pod):
         world.group.changes(3)
 
 
+# detects-mutation: bootstrap-tie-ignores-last-member
 def is_cut_off(world, pod):
     others = [other for other in world.pods if other is not pod]
     cut(world, [pair for other in others for pair in ((pod.name, other.name), (other.name, pod.name))])
 
 
+# detects-mutation: stale-member-count-trusted
 def dies_unheard(world, pod):
     """It comes back before its network does."""
     is_cut_off(world, pod)
     world.random.choice([server_dies, container_dies])(world, pod)
 
 
+# detects-mutation: writer-elected-without-all-members
 def link_is_cut(world, pod):
     """One way or both; often to the one that is written to."""
     other = next((each for each in world.pods if each.is_writer()), pod)
@@ -81,6 +88,7 @@ def cut(world, pairs):
     world.clock.after(world.random.choice([2, 20, 60]), heal)
 
 
+# detects-mutation: running-member-in-election
 def all_die(world, _):
     for pod in world.pods:
         world.clock.after(world.random.choice([0, 0, 5]) * world.random.random(), pod.kill)
@@ -91,6 +99,7 @@ def all_servers_die(world, _):
         world.clock.after(world.random.choice([0, 0, 5]) * world.random.random(), lambda pod=pod: server_dies(world, pod))
 
 
+# detects-mutation: bootstrap-tie-ignores-last-member
 def all_leave(world, _):
     for pod in world.pods:
         world.clock.after(world.random.choice([0, 0, 5]) * world.random.random(), lambda pod=pod: pod.delete())

@@ -6,12 +6,8 @@ source = pathlib.Path(__file__).parents[2] / 'src/machines/parts/data/galera-mem
 home = '/var/lib/mysql'
 
 
-def text(changes=()):
+def text():
     program = source.read_text().split('String.raw`')[1].split('`;\n')[0]
-    for before, after in changes:
-        if program.count(before) != 1:
-            raise SystemExit(f'is there {program.count(before)} times, and not once: {before}')
-        program = program.replace(before, after)
     return compile(program, 'member.py', 'exec')
 
 

@@ -4,7 +4,6 @@ import argparse, sys, time
 
 import disturbances
 import program
-from planted import planted
 from world import World
 
 # So long it may take until all is well after the last disturbance: Kubernetes waits for up to five minutes with a container.
@@ -54,30 +53,15 @@ def calm(world):
 
 
 def run(seed, code, trace=False, among=None):
-    """What was wrong, if anything was."""
+    """Returns the exception that ended the run, or None, and the final state of the simulation."""
     world = World(seed, code, trace)
     try:
         story(world, among)
     except Exception as wrong:
-        return f'{world.clock.now:.1f} s: {type(wrong).__name__}: {wrong}', world
+        return wrong, world
     finally:
         world.clock.finish(world.processes)
     return None, world
-
-
-def hunt(names, seeds, trace):
-    """How many known mistakes are found, by a seed that is well without them."""
-    found = 0
-    for name in names:
-        changes, among = planted[name]
-        bad = program.text(changes)
-        wrongs = ((seed, run(seed, bad, trace, among)[0]) for seed in seeds)
-        seed, wrong = next((each for each in wrongs if each[1]), (None, 'NOT FOUND'))
-        if seed and run(seed, program.text(), among=among)[0]:
-            seed, wrong = None, f'seed {seed} is wrong without it, too'
-        print(f'{name}: ' + (f'seed {seed}: ' if seed else '') + wrong, flush=True)
-        found += seed is not None
-    return found, len(names) - found
 
 
 def search(seeds, trace):
@@ -87,7 +71,7 @@ def search(seeds, trace):
         longest = max(longest, world.longest)
         if wrong:
             failed += 1
-            print(f'seed {seed}: {wrong}\n  Replay: python3 -B test/galera-sim/simulate.py --seed {seed} --runs 1 --trace', flush=True)
+            print(f'seed {seed}: {type(wrong).__name__}: {wrong}\n  Replay: python3 -B test/galera-sim/simulate.py --seed {seed} --runs 1 --trace', flush=True)
     print(f'{time.time() - began:.0f} s; two were written to for {longest:.1f} s at most')
     return len(seeds) - failed, failed
 
@@ -96,14 +80,10 @@ def main():
     options = argparse.ArgumentParser(description=__doc__)
     options.add_argument('--seed', type=int, default=1, help='the first')
     options.add_argument('--runs', type=int, default=300, help='how many seeds')
-    options.add_argument('--planted', nargs='?', const='all', choices=['all', *planted], help='known mistakes are put in: each has to be found')
     options.add_argument('--trace', action='store_true', help='says all that happens')
     given = options.parse_args()
     seeds = range(given.seed, given.seed + given.runs)
-    if given.planted:
-        passed, failed = hunt(planted if given.planted == 'all' else [given.planted], seeds, given.trace)
-    else:
-        passed, failed = search(seeds, given.trace)
+    passed, failed = search(seeds, given.trace)
     print(f'{passed} passed, {failed} failed')
     sys.exit(failed > 0)
 

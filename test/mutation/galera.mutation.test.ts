@@ -1,0 +1,49 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { findFailure, galeraRuns, type Campaign } from '../galera-sim/simulator.ts';
+import { galeraMutations } from './galera-mutations.ts';
+import { Workspace } from './workspace.ts';
+
+const gateSample: Campaign = { firstSeed: 1, runs: galeraRuns.gate };
+
+/** The highest seed to try if the gate sample does not detect a mutation. */
+const LAST_SEED = 300;
+
+let workspace: Workspace;
+const tally = { detected: 0, byGate: 0 };
+
+beforeAll(() => {
+  workspace = new Workspace();
+  return () => workspace.remove();
+});
+
+afterAll(() => {
+  console.log(
+    `Galera mutations: ${tally.detected} of ${galeraMutations.length} detected, ` +
+      `${tally.byGate} by the gate alone (${gateSample.runs} seeds).`,
+  );
+});
+
+it.for(galeraMutations.map((mutation) => [mutation.id, mutation] as const))(
+  '%s',
+  async ([id, mutation], { annotate, signal }) => {
+    const changes = workspace.mutate(mutation);
+    const search = (campaign: Campaign) =>
+      workspace.withChanges(changes, () => findFailure(workspace.root, campaign, signal));
+    const extendedSearch: Campaign =
+      workspace.findMarkers(id).length > 0
+        ? { firstSeed: 1, runs: LAST_SEED, faultsFor: id }
+        : { firstSeed: gateSample.runs + 1, runs: LAST_SEED - gateSample.runs };
+
+    const inGate = await search(gateSample);
+    const failure = inGate ?? (await search(extendedSearch));
+    if (failure === null) expect.unreachable(`The simulator must fail on this bug: ${mutation.description}`);
+    expect(failure, 'The run must violate an invariant, not crash').toMatchObject({ isViolation: true });
+
+    const replay = { ...(inGate === null ? extendedSearch : gateSample), firstSeed: failure.seed, runs: 1 };
+    expect(await findFailure(workspace.root, replay, signal), 'The run must pass without the mutation').toBeNull();
+
+    await annotate(`${inGate === null ? 'Extended search' : 'Gate sample'}, seed ${failure.seed}: ${failure.message}`);
+    tally.detected++;
+    if (inGate !== null) tally.byGate++;
+  },
+);
