@@ -8,7 +8,7 @@ import { raftMember } from './parts/data/raft.ts';
 
 /**
  * The scripts by which brokers and databases of OVN begin, as they are, among tools that only answer: in every situation of
- * three members. What the real tools then do is seen by `test:ha`.
+ * three members. What the real tools then do is seen by `test/e2e/ha`.
  */
 
 /** `new`: it answers, and knows no cluster yet. `silent`: its Pod is there. */

@@ -14,7 +14,7 @@ export interface Release {
   readonly bases?: readonly string[];
   /**
    * Older releases whose programs do their work on the schemas of this one, and of which services: these go back to them as
-   * they are. `npm run test:schemas` runs each.
+   * they are. `npm run test:nightly -- e2e-schema-compatibility` runs each.
    */
   readonly readBy?: Readonly<Record<string, readonly string[]>>;
   /** Services whose schemas lose something on the way here that those before it read. Of the releases below none do. */
