@@ -49,8 +49,11 @@ describe('A user outside of the cluster', () => {
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
   it('is let in as soon as there is a gateway, and nobody is sent to one that is not there', async () => {
-    const ready = async () => JSON.stringify((await get(cloud, 'oscp', name))?.['status']);
-    expect(await ready()).toContain('the cluster does not know HTTPRoute of gateway.networking.k8s.io/v1');
+    expect((await get(cloud, 'oscp', name))?.['status']).toMatchObject({
+      conditions: expect.arrayContaining([
+        expect.objectContaining({ reason: 'KindMissing', message: expect.stringContaining('HTTPRoute') }),
+      ]),
+    });
     expect((await get(cloud, 'keystone', `${name}-keystone`))?.['spec']).not.toHaveProperty('publicEndpoint');
     const authority = execFileSync('bash', ['cluster/gateway.sh', one, two], { encoding: 'utf8' }).trim();
     Object.assign(env, { OS_CACERT: authority, CURL_CA_BUNDLE: authority });

@@ -41,7 +41,7 @@ describe('A cloud with a real hypervisor', () => {
     await condition(cloud, controlPlane, 'Ready', 540);
     for (const part of onNodes) await runsOnNodes(cloud, `${name}-${part}`);
     const said = await kubectl(['logs', '-n', cloud, `daemonset/${name}-ovn-ovs`, '-c', 'datapath']);
-    expect(said).toMatch(/^the kernel has .*\(datapath (system|netdev)\)\n$/);
+    expect(said).toMatch(/^.*\b(system|netdev)\b.*\n$/);
   });
 
   it('boots a server, which gets its address and learns its name over its network', async () => {

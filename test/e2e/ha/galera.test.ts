@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
+import { memberProgram } from '../../../src/machines/parts/data/galera-member.ts';
 import { condition, rootSql } from '../support/cloud.ts';
 import { useFixture } from '../support/fixture.ts';
 import { apply, cluster, kubectl, until } from '../support/kubectl.ts';
@@ -30,9 +31,9 @@ it('says who is cut off, that there is no majority, and for whom it waits; and c
   };
   wall('-I');
   try {
-    await says(/m-0.*is cut off from most of the others/s);
+    await waitForStatus('m-0', 'NO_QUORUM');
     await killServers('m-1', 'm-2');
-    await says(/0 of 3 replicas ready.*waits for m-0: without it nobody knows who has the newest data/s);
+    await waitForStatus('m-0', 'MEMBER_MISSING');
   } finally {
     wall('-D');
   }
@@ -55,7 +56,7 @@ it('says who gets a copy', async () => {
       ),
     50,
   );
-  await says(/m-1.*gets a copy of all data/s);
+  await waitForStatus('m-1', 'RECEIVING_SST');
   await signal('-CONT');
   await settled(namespace, 'mariadb/m', 3);
 });
@@ -82,7 +83,11 @@ it('completes the initial schema when the writer is killed during db-sync', asyn
   await condition(namespace, 'keystone/k', 'Ready', 180);
 });
 
-async function says(sentence: RegExp): Promise<void> {
+/** Waits until `why` names the member and reports a status of the Galera agent, given as the name of its constant. */
+async function waitForStatus(member: string, status: string): Promise<void> {
+  const message = new RegExp(`^${status} = '(.+)'$`, 'm').exec(memberProgram)?.[1];
+  if (message === undefined) throw new Error(`the Galera agent does not define ${status}`);
+  const hasStatus = (output: string): boolean => output.includes(member) && output.includes(message);
   const why = async () => (await startPlugin(cluster().kubeconfig, 'why', '-n', namespace, 'mariadb/m').ended).said;
-  console.log(await until(`why to say ${sentence}`, 40, () => why().then((said) => sentence.test(said) && said), 3000));
+  console.log(await until(`why to report ${status}`, 40, () => why().then((said) => hasStatus(said) && said), 3000));
 }

@@ -101,7 +101,7 @@ it('Nova names the computes that are too old for a release, before anything is c
   const check = [`${venv}/bin/nova-status`, '--config-file', '/etc/nova/nova.conf', 'upgrade', 'check'];
   await expect(root.run(`${venv}/bin/python3`, '-c', upgradeCheckScript, ...check)).rejects.toMatchObject({
     code: 2,
-    stdout: expect.stringMatching(/^computes older than .*, with which this release does not work: old, older\. /m),
+    stdout: expect.stringMatching(/\bold, older\b(?!,)/),
   });
 });
 

@@ -65,9 +65,14 @@ export const verified = ['token', 'image', 'network', 'server', 'clean'].map((st
 
 /** How each has ended in a cloud. */
 export async function verify(namespace = cloud): Promise<string[]> {
-  const said = await plugin(cluster().kubeconfig, 'verify', '-n', namespace);
+  const said = await plugin(cluster().kubeconfig, 'verify', '-n', namespace, '-o', 'json');
   console.log(said);
-  return [...said.matchAll(/^(\w+) +(ok|FAILED) /gm)].map(([, step, ends]) => `${step} ${ends}`);
+  return parseVerifySteps(said).map(({ step, ok }) => `${step} ${ok ? 'ok' : 'failed'}`);
+}
+
+/** Parses the output of `kubectl openstack verify -o json`. */
+export function parseVerifySteps(output: string): readonly { step: string; ok: boolean; said: string }[] {
+  return (JSON.parse(output) as { items: ReturnType<typeof parseVerifySteps> }).items;
 }
 
 /** What `nova-manage` says. */

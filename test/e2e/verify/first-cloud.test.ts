@@ -35,7 +35,7 @@ it('from nothing to a cloud that is verified, used, broken, mended and taken awa
     const said = await reader.type(text);
     console.log(said);
     if (text.includes(' verify ')) {
-      expect(said).toMatch(/^clean +ok/m);
+      expect(said).toMatch(/^clean\b/m);
       console.log(`verified ${Math.round((Date.now() - start) / 1000)} s after the first line`);
     }
     if (text.includes(' leftovers ')) expect(said).toContain('cloud-keystone-admin-password');

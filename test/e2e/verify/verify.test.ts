@@ -2,14 +2,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { condition, ensureOperator, makeNamespace } from '../support/cloud.ts';
 import { cluster, get, kubectl, list, until } from '../support/kubectl.ts';
-import { applyControlPlane, cloud, controlPlane, lines, services } from '../support/whole-cloud.ts';
+import { applyControlPlane, cloud, controlPlane, lines, parseVerifySteps, services } from '../support/whole-cloud.ts';
 import { startPlugin } from '../../support/plugin.ts';
 import { faults } from './faults.ts';
 
 /** What each fault made it say, and after how many seconds. */
 const told: string[] = [];
 
-const begin = () => startPlugin(cluster().kubeconfig, 'verify', '-n', cloud);
+const begin = () => startPlugin(cluster().kubeconfig, 'verify', '-n', cloud, '-o', 'json');
 
 const allSpeak = async (): Promise<boolean> =>
   (await lines('openstack compute service list -f value -c State')).every((state) => state === 'up');
@@ -27,7 +27,7 @@ describe('kubectl openstack verify', () => {
   it('finds nothing wrong with a cloud that is well', async () => {
     const { code, said } = await begin().ended;
     console.log(said);
-    expect(said).not.toContain('FAILED');
+    expect(parseVerifySteps(said).filter(({ ok }) => !ok)).toEqual([]);
     expect(code).toBe(0);
   });
 
@@ -44,11 +44,10 @@ describe('kubectl openstack verify', () => {
       try {
         const start = Date.now();
         const { code, said, complained } = await begin().ended;
-        const failed = said.split('\n').find((line) => line.includes(' FAILED ')) ?? '';
-        told.push(`${fault} (${Math.round((Date.now() - start) / 1000)} s): ${failed}`);
         console.log(`${fault}\n${said}${complained}`);
-        expect(failed).toMatch(new RegExp(`^${step} `));
-        expect(failed).toMatch(says);
+        const failed = parseVerifySteps(said).find(({ ok }) => !ok);
+        told.push(`${fault} (${Math.round((Date.now() - start) / 1000)} s): ${failed?.said}`);
+        expect(failed).toMatchObject({ step, said: expect.stringMatching(says) });
         expect(code).toBe(1);
       } finally {
         await mend();

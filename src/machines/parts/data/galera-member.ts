@@ -18,6 +18,11 @@ peers, looked, view = {}, 0, None
 told, said = '/run/mysqld/state', None
 pool = concurrent.futures.ThreadPoolExecutor(8)
 
+# Status messages. test/e2e/ha/galera.test.ts looks them up by name.
+MEMBER_MISSING = 'without it nobody knows who has the newest data'
+NO_QUORUM = 'is cut off from most of the others'
+RECEIVING_SST = 'gets a copy of all data from another member'
+
 
 def say(sentence):
     """For people and for the probes, which want to read able."""
@@ -152,7 +157,7 @@ def agree(position):
         first = newest(table)
         if missing and not (position.get('last') and first == me):
             busy = [name for name in missing if name in peers]
-            say(f'waits for {", ".join(missing)}: ' + ('it is being started' if busy else 'without it nobody knows who has the newest data'))
+            say(f'waits for {", ".join(missing)}: ' + ('it is being started' if busy else MEMBER_MISSING))
         elif first is None:
             say(f'has data of another history than the others: {json.dumps(table)}')
         elif first == me and len(names) == 1 and time.monotonic() < sure_at:
@@ -284,9 +289,9 @@ def run(part, position):
             say('able')
         elif rows is None:
             is_empty = part == 'join' and position['seqno'] is None
-            say('does not answer' if was_able else 'gets a copy of all data from another member' if is_empty else 'starts')
+            say('does not answer' if was_able else RECEIVING_SST if is_empty else 'starts')
         else:
-            say('is being brought up to date' if is_primary or ['wsrep_local_state', '1'] in rows else 'is cut off from most of the others')
+            say('is being brought up to date' if is_primary or ['wsrep_local_state', '1'] in rows else NO_QUORUM)
         if not state['writer'] and rows is not None:
             end_sessions(session)
         silent = silent + 1 if rows is None and was_able else 0
