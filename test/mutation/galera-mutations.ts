@@ -81,8 +81,9 @@ export const galeraMutations: readonly Mutation[] = [
     description: 'A member that Galera has dropped from the cluster is not restarted.',
     edits: [
       {
-        before: '$CHECKS + 1 if $NON_PRIMARY and $IS_DROPPED() else 0 if',
-        code: '$CHECKS == $LIMIT',
+        before: '$CHECKS + 1 if $NON_PRIMARY and',
+        code: '$IS_DROPPED()',
+        after: 'else 0',
         replacement: 'False',
       },
     ],
