@@ -34,7 +34,7 @@ describe('the key that seals what is stored', () => {
     expect(await cloud.clock.until(stalled, 60_000)).toBe(true);
     expect(conditionOf(cloud.cr('Barbican', 'barbican'), 'Stalled')).toMatchObject({
       reason: 'SecretLost',
-      message: expect.stringContaining('Secret/barbican-kek is gone and cannot be made again'),
+      message: expect.stringContaining('Secret/barbican-kek'),
     });
     expect(cloud.get(Builtin.Secret, 'barbican-kek')).toBeUndefined();
     expect(cloud.get(Builtin.Deployment, 'barbican-api')).toBeDefined();

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
 import { madeUp, withMadeUpRelease } from '../../test/support/made-up-release.ts';
+import { mentioning } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 
 const before = '2026.2';
@@ -54,7 +55,7 @@ describe('A release that takes something away from the schema', () => {
     expect(textOf(jobOf('db-contract'))).toContain('"--contract"');
     await ask(before);
     await until(() => conditionOf(keystone(), 'Stalled')?.reason === 'ReleaseRefused');
-    expect(conditionOf(keystone(), 'Stalled')?.message).toContain('a copy of the databases from then');
+    expect(conditionOf(keystone(), 'Stalled')?.message).toEqual(mentioning('spec.release', madeUp, imageOf(before)));
     await cloud.clock.advance(600_000);
     expect(running()).toEqual([madeUp, madeUp]);
   });

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, type TestCloud } from '../../test/support/cloud.ts';
 import { startMembers, type Members } from '../../test/support/members.ts';
+import { mentioning, numbersIn } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 
 let cloud: TestCloud;
@@ -53,7 +54,9 @@ describe('A Galera cluster', () => {
     await write({ galeraEnabled: true, replicas: 5 });
     const why = (): string => conditionOf(cr(), 'Ready')?.message ?? '';
     expect(await cloud.clock.until(() => why().includes('anti-affinity'), 900_000)).toBe(true);
-    expect(why()).toMatch(/Pod\/m-\d cannot be scheduled: 0\/\d nodes are available: \d node\(s\) didn't match/);
+    expect(cr()?.['status']).toMatchObject({ cause: { reason: 'Unschedulable', kind: 'Pod' } });
+    expect(why()).toMatch(/Pod\/m-\d/);
+    expect(why()).toMatch(/0\/\d nodes are available: \d node\(s\) didn't match/);
     await write({ galeraEnabled: true, replicas: 5, spread: 'Preferred' });
     await settled();
     expect(members()).toHaveLength(5);
@@ -131,7 +134,7 @@ describe('A Galera cluster', () => {
     }
     expect(Object.values(uids()).some((uid) => Object.values(before).includes(uid))).toBe(false);
     await lose(0, 1, 2);
-    expect(conditionOf(cr(), 'Ready')?.message).toMatch(/data-m-0 is a new volume .* restore the data/);
+    expect(cr()?.['status']).toMatchObject({ cause: { reason: 'DataReplaced', name: 'data-m-0' } });
     const uid = cloud.get(Builtin.PersistentVolumeClaim, 'data-m-0')?.metadata.uid;
     await cloud.apply('MariaDB', 'm', cluster, { annotations: { 'openstack.k8s.io/accept-data': `${uid}=restored` } });
     await settled();
@@ -169,7 +172,7 @@ describe('A Galera cluster', () => {
     cloud.world.behave(({ metadata }) => /^m-[12]$/.test(metadata.name), { neverReady: true });
     await write(cluster);
     expect(await cloud.clock.until(() => conditionOf(cr(), 'Available')?.status !== 'True', 300_000)).toBe(false);
-    expect(conditionOf(cr(), 'Ready')?.message).toMatch(/1 of 3 replicas ready;/);
+    expect(numbersIn(conditionOf(cr(), 'Ready')?.message)).toEqual([1, 3]);
   });
 
   it.each([{ image: 'quay.io/openstack.kolla/mariadb-server:2026.1-mine' }, { replicas: 1 }])(
@@ -179,7 +182,8 @@ describe('A Galera cluster', () => {
       await settled();
       loseNodeOf('m-0');
       await cloud.clock.advance(2_000);
-      expect(conditionOf(cr(), 'Ready')?.message).toMatch(/nobody hears of that node/);
+      expect(cr()?.['status']).toMatchObject({ cause: { reason: 'Degraded', kind: 'Pod', name: 'm-0' } });
+      expect(cloud.get(Builtin.Pod, 'm-0')?.['status']).toMatchObject({ containerStatuses: [{ ready: true }] });
       log.length = 0;
       await write({ ...cluster, ...change });
       await cloud.clock.advance(600_000);
@@ -195,7 +199,7 @@ describe('A Galera cluster', () => {
     for (const ms of [10_000, 600_000]) {
       await cloud.clock.advance(ms);
       expect(cr()?.['status']).toMatchObject({ cause: { reason: 'MemberMissing', name: 'm-1', needs: 'Person' } });
-      expect(conditionOf(cr(), 'Ready')?.message).toMatch(/of Pod\/m-1 on Node\/. and Pod\/m-2 .* what only it has/);
+      expect(conditionOf(cr(), 'Ready')?.message).toEqual(mentioning('Pod/m-1', 'Pod/m-2', 'Node/'));
     }
   });
 
@@ -206,8 +210,9 @@ describe('A Galera cluster', () => {
     await cloud.admin.delete(cloud.typeOf('MariaDB'), { namespace: 'default', name: 'm' });
     expect(await cloud.clock.until(() => cr() === undefined && members().length === 0, 600_000)).toBe(true);
     await write({});
-    const why = (): string => conditionOf(cr(), 'Ready')?.message ?? '';
-    expect(await cloud.clock.until(() => why().includes('write galeraEnabled: true'), 600_000)).toBe(true);
+    const ready = () => conditionOf(cr(), 'Ready');
+    expect(await cloud.clock.until(() => ready()?.reason === 'ClusterExpected', 600_000)).toBe(true);
+    expect(ready()?.message).toContain('galeraEnabled');
     expect(members()).toEqual([]);
     await write(cluster);
     await settled();

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { conditionOf, isReady, namespace, testCloud } from '../../test/support/cloud.ts';
 import { cloudWith } from '../../test/support/keystone-cloud.ts';
+import { mentioning } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { defaultSettings } from './engine/settings.ts';
 
@@ -29,9 +30,14 @@ describe('an image that is not allowed', () => {
     await cloud.clock.advance(120_000);
     expect(stalledBy(keystone())).toEqual({
       reason: 'ImageNotAllowed',
-      message:
-        `Job/keystone-db-sync is not run: its image ${strange} is none of those that the operator was installed to run ` +
-        '(--allowed-images: quay.io/openstack.kolla); set spec.image of Keystone/keystone to one that is, or have it added there',
+      message: mentioning(
+        'Job/keystone-db-sync',
+        strange,
+        '--allowed-images',
+        'quay.io/openstack.kolla',
+        'spec.image',
+        'Keystone/keystone',
+      ),
     });
     expect(imagesIn(cloud)).not.toContain(strange);
     await cloud.apply('Keystone', 'keystone');
@@ -111,7 +117,7 @@ describe('an image that is not allowed', () => {
     await remove('Keystone');
     const keystone = () => cloud.cr('Keystone', 'keystone');
     expect(await cloud.clock.until(() => stalledBy(keystone())?.reason === 'ImageNotAllowed')).toBe(true);
-    expect(stalledBy(keystone())?.message).toContain('set spec.image of MariaDB/mariadb to one that is');
+    expect(stalledBy(keystone())?.message).toEqual(mentioning('spec.image', 'MariaDB/mariadb'));
     expect(imagesIn(cloud)).not.toContain(strange);
     await cloud.apply('MariaDB', 'mariadb');
     expect(await isGone('Keystone')).toBe(true);
@@ -130,7 +136,7 @@ describe('an image that ran before it was not allowed', () => {
     const told = () => conditionOf(keystone(), 'ImagesAllowed');
     expect(await cloud.clock.until(() => told() !== undefined)).toBe(true);
     expect(told()).toMatchObject({ status: 'False', reason: 'ImageNotAllowed' });
-    expect(told()?.message).toContain(`Deployment/keystone-api has the image ${strange}`);
+    expect(told()?.message).toEqual(mentioning('Deployment/keystone-api', strange));
     expect([isUp(), pods()]).toEqual([true, before]);
 
     const rotate = { metadata: { annotations: { 'openstack.k8s.io/rotate': 'db-password=1' } } };
@@ -168,7 +174,7 @@ describe('an image that ran before it was not allowed', () => {
 
     await cloud.apply('OVNNetwork', 'ovn', { ...spec, tolerations: [{ operator: 'Exists' }] });
     expect(await cloud.clock.until(() => stalledBy(ovn())?.reason === 'ImageNotAllowed')).toBe(true);
-    expect(stalledBy(ovn())?.message).toContain('DaemonSet/ovn-ovs is left as it is: its image registry.example/');
+    expect(stalledBy(ovn())?.message).toEqual(mentioning('DaemonSet/ovn-ovs', 'registry.example/'));
     expect(switches()?.['spec']).toEqual(made?.['spec']);
     await cloud.admin.delete(Builtin.DaemonSet, { namespace, name: 'ovn-ovs' });
     await cloud.clock.advance(120_000);

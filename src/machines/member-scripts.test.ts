@@ -117,7 +117,7 @@ describe.each([
       return others.every((state) => state === 'new') ? ['create-cluster'] : [];
     },
     planted: [
-      ['creates a second cluster while others are silent', 'of a cluster"; return 1;', 'of a cluster";'],
+      ['creates a second cluster while others are silent', '"; return 1; }', '"; }'],
       ['creates a cluster though it is not the first', '[ "$own" != 0 ] || is_known', 'is_known'],
       ['forgets a member that is only away', '[ "$1" -lt "$(count)" ] || getent', 'getent'],
       ['leaves while another is away', ' && [ -n "$(cluster_of "$other")" ]', ''],

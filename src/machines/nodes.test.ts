@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { mentioning } from '../../test/support/messages.ts';
 import { Builtin } from '../kube/object.ts';
 import { recordAt, recordsAt } from '../sandbox/json.ts';
 import { defaultSettings } from './engine/settings.ts';
@@ -95,9 +96,7 @@ describe('the parts on nodes', () => {
     expect(await cloud.clock.until(() => allReady(cloud))).toBe(true);
     expect(running(cloud)).toEqual([]);
     for (const message of nodesReady(cloud)) {
-      expect(message).toContain(
-        'is off: it needs root on nodes; start the operator with --allow-privileged (in its chart clouds.allowPrivileged) to have it',
-      );
+      expect(message).toEqual(mentioning('--allow-privileged', 'clouds.allowPrivileged'));
     }
     operator.kill();
     cloud.world.stop();
@@ -108,20 +107,19 @@ describe('the parts on nodes', () => {
     const operator = await cloud.start({ settings });
     expect(await cloud.clock.until(() => allReady(cloud))).toBe(true);
     expect(running(cloud)).toEqual([]);
-    for (const message of nodesReady(cloud)) expect(message).toContain('Namespace/default does not say so; label it');
+    for (const message of nodesReady(cloud))
+      expect(message).toEqual(mentioning('Namespace/default', `${enforced}=privileged`));
 
     await enforce(cloud, 'privileged');
-    const told = (words: string) => allReady(cloud) && nodesReady(cloud).every((message) => message.includes(words));
-    expect(await cloud.clock.until(() => running(cloud).length === sets.length && told('no node'))).toBe(true);
+    const told = (data: string) => allReady(cloud) && nodesReady(cloud).every((message) => message.includes(data));
+    expect(await cloud.clock.until(() => running(cloud).length === sets.length && told(`=${namespace}.`))).toBe(true);
     const [ovn, neutron, nova] = nodesReady(cloud);
-    const none = 'no node that it may run on has the label openstack.k8s.io';
-    expect(ovn).toContain(`DaemonSet/ovn-ovs: ${none}/network=default.ovn`);
-    expect(neutron).toContain(`DaemonSet/neutron-metadata-agent: ${none}/network=default.ovn`);
-    expect(nova).toContain(`DaemonSet/nova-compute: ${none}/compute=default.nova`);
+    expect(ovn).toEqual(mentioning('DaemonSet/ovn-ovs', 'openstack.k8s.io/network=default.ovn'));
+    expect(neutron).toEqual(mentioning('DaemonSet/neutron-metadata-agent', 'openstack.k8s.io/network=default.ovn'));
+    expect(nova).toEqual(mentioning('DaemonSet/nova-compute', 'openstack.k8s.io/compute=default.nova'));
 
     await enforce(cloud, 'restricted');
-    const says = 'Namespace/default says restricted; label it';
-    expect(await cloud.clock.until(() => running(cloud).length === 0 && told(says))).toBe(true);
+    expect(await cloud.clock.until(() => running(cloud).length === 0 && told('restricted'))).toBe(true);
     operator.kill();
     cloud.world.stop();
   });

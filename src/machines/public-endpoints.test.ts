@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
 import { install } from '../../test/support/install.ts';
+import { mentioning } from '../../test/support/messages.ts';
 import { BackendTLSPolicy, Builtin, HTTPRoute, type KubeObject, type ResourceType } from '../kube/object.ts';
 
 let cloud: TestCloud;
@@ -49,14 +50,14 @@ describe('Users come in by a Gateway', () => {
     expect(open()).toMatchObject({
       status: 'False',
       reason: 'KindMissing',
-      message: 'the cluster does not know HTTPRoute of gateway.networking.k8s.io/v1',
+      message: mentioning('HTTPRoute', 'gateway.networking.k8s.io/v1'),
     });
     expect(told()).toEqual(blocks.map(() => undefined));
 
     await install(cloud, HTTPRoute);
     await until(() => names(HTTPRoute).length === 5);
     await until(() => open()?.reason === 'RouteNotAccepted');
-    expect(open()?.message).toContain('no controller has taken it for Gateway/public in gateways');
+    expect(open()?.message).toEqual(mentioning('Gateway/public', 'gateways'));
     await answer('False', 'no listener allows this namespace');
     await until(() => open()?.message.includes('no listener allows this namespace') === true);
     expect(told()).toEqual(blocks.map(() => undefined));
@@ -80,9 +81,12 @@ describe('Users come in by a Gateway', () => {
 
     // A new domain is told to nobody before it leads in, and the old one leads in until it is taken out.
     const domains = ['two.example.org', 'one.example.org'];
-    await expect(write({ domains: ['two.example.org'], gateway })).rejects.toThrow(/clients know the present domain/);
+    await expect(write({ domains: ['two.example.org'], gateway })).rejects.toMatchObject({
+      reason: 'Invalid',
+      causes: [{ field: 'spec.endpoints.public' }],
+    });
     await write({ domains, gateway });
-    await until(() => open()?.message.includes('it is being changed') === true);
+    await until(() => open()?.reason === 'RouteNotAccepted');
     await cloud.clock.advance(60_000);
     expect(told()).toEqual(blocks.map((name) => `https://${name}.one.example.org`));
     expect(specOf(cloud.get(HTTPRoute, 'c-nova'))['hostnames']).toEqual(domains.map((each) => `nova.${each}`));
@@ -138,7 +142,7 @@ describe('A Gateway before APIs with TLS', () => {
   ])('calls them so once it has said that it can, and goes back $back', async ({ last, again }) => {
     await install(cloud, HTTPRoute);
     await write(way, tls);
-    await reach(() => open()?.message.includes('does not know BackendTLSPolicy') === true);
+    await reach(() => open()?.reason === 'KindMissing' && open()?.message.includes('BackendTLSPolicy') === true);
     await install(cloud, BackendTLSPolicy);
     await reach(() => conditionOf(cr(), 'Ready')?.reason === 'PolicyNotAccepted');
     expect(modes()).toBe('Preferred');
@@ -211,7 +215,7 @@ describe('Users come in without a Gateway', () => {
   it('by the address that somebody gives each API, once he has', async () => {
     await write({ service: { type: 'LoadBalancer', annotations: { 'example.org/pool': 'public' } } });
     await until(() => open()?.reason === 'AddressPending');
-    expect(open()?.message).toMatch(/^Service\/c-\w+-public: nobody has given it an address yet$/);
+    expect(open()?.message).toMatch(/Service\/c-\w+-public/);
     expect(told()).toEqual(blocks.map(() => undefined));
     for (const [index, name] of blocks.entries()) {
       const status = { loadBalancer: { ingress: [{ ip: `192.0.2.${index}` }] } };

@@ -44,5 +44,6 @@ it('the smallest cloud asks for at most 2 CPU and 4 GiB, as docs/sizing.md has i
   );
   const byName = (a: Row, b: Row): number => a.container.localeCompare(b.container);
   expect(documented.toSorted(byName)).toEqual(rows.toSorted(byName));
-  expect(text).toContain(`${sum('cpu').toFixed(2)} CPU and ${(sum('memory') / 2 ** 30).toFixed(2)} GiB`);
+  expect(text).toContain(`${sum('cpu').toFixed(2)} CPU`);
+  expect(text).toContain(`${(sum('memory') / 2 ** 30).toFixed(2)} GiB`);
 });

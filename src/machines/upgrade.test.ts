@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { mentioning } from '../../test/support/messages.ts';
 import { Builtin } from '../kube/object.ts';
 
 const services = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
@@ -83,8 +84,8 @@ describe('A cloud that is to be of another release', () => {
   it('is refused where there is no way, and nothing of it is touched', async () => {
     await ask('2026.2');
     await until(() => conditionOf(service('Keystone'), 'Stalled')?.reason === 'ReleaseRefused');
-    expect(conditionOf(service('Keystone'), 'Stalled')?.message).toContain(
-      'set spec.release to 2025.2 or 2026.1 first',
+    expect(conditionOf(service('Keystone'), 'Stalled')?.message).toEqual(
+      mentioning('spec.release', '2025.2', '2026.1'),
     );
     await cloud.clock.advance(600_000);
     expect(running()).toEqual(services.map(() => '2025.1'));

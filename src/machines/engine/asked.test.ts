@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { mentioning } from '../../../test/support/messages.ts';
 import { live } from '../../../test/support/scope.ts';
 import { Builtin } from '../../kube/object.ts';
 import { keystone } from '../keystone.ts';
@@ -7,20 +8,22 @@ import { Annotation } from './annotations.ts';
 import { misread } from './asked.ts';
 
 it.each([
-  { name: 'paused', right: 'true', wrong: 'yes', says: 'write "true"' },
-  { name: 'renew', right: 'true', wrong: 'now', says: 'write "true"' },
-  { name: 'acceptData', right: 'f00-1=empty', wrong: 'true', says: 'then =restored or =empty' },
-  { name: 'adopt', right: 'Secret/a=1,Service/b=2', wrong: 'a-config', says: 'write Kind/name=<its uid>' },
-] as const)('somebody who writes $name=$wrong is told that it does nothing', ({ name, right, wrong, says }) => {
+  { name: 'paused', right: 'true', wrong: 'yes', fix: ['"true"'] },
+  { name: 'renew', right: 'true', wrong: 'now', fix: ['"true"'] },
+  { name: 'acceptData', right: 'f00-1=empty', wrong: 'true', fix: ['=restored', '=empty'] },
+  { name: 'adopt', right: 'Secret/a=1,Service/b=2', wrong: 'a-config', fix: ['kubectl openstack adopt'] },
+] as const)('somebody who writes $name=$wrong is told that it does nothing', ({ name, right, wrong, fix }) => {
   const of = (value: string) => live(Builtin.Secret, 'a', { metadata: { annotations: { [Annotation[name]]: value } } });
   expect(misread(keystone, of(right))).toEqual([]);
   expect(misread(keystone, of(wrong))).toEqual([
-    { type: 'Warning', reason: 'AnnotationMisread', message: expect.stringContaining(says) as string },
+    { type: 'Warning', reason: 'AnnotationMisread', message: mentioning(Annotation[name], wrong, ...fix) },
   ]);
 });
 
 it('somebody who asks for a retry where no Job runs is told where to', () => {
   const asked = live(Builtin.Secret, 'a', { metadata: { annotations: { [Annotation.retry]: 'now' } } });
   expect(misread(keystone, asked)).toEqual([]);
-  expect(misread(mariadb, asked)[0]?.message).toContain('does nothing on a MariaDB, which has no Jobs');
+  expect(misread(mariadb, asked)).toEqual([
+    { type: 'Warning', reason: 'AnnotationMisread', message: mentioning(Annotation.retry, 'MariaDB') },
+  ]);
 });

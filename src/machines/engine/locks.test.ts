@@ -41,39 +41,32 @@ function begins(id: string): Finding {
   };
 }
 
-/** What becomes of each Job: `begins`, the Job that is taken away, or the sentence that says what it waits for. */
+/** What becomes of each Job: `begins`, the Job that is taken away, or its reason and the other Job in its message. */
 function outcomes(holds: Readonly<Record<string, Holds>>): string[] {
   const children = jobs(holds);
   const locks = new Locks(children, scope);
   return children.map((child) => {
-    const { due, message } = locks.guard(child, child.look(scope));
+    const { due, reason, message } = locks.guard(child, child.look(scope));
     if (due?.verb === 'create') return 'begins';
-    return due?.verb === 'delete' ? `takes ${due.ref.name} away` : message;
+    if (due?.verb === 'delete') return `takes ${due.ref.name} away`;
+    const others = children.filter((other) => other !== child).map((other) => `Job/${other.nameIn(scope)}`);
+    return `${reason}: ${others.filter((name) => message.includes(name)).join()}`;
   });
 }
 
 describe('Of the Jobs with one lock', () => {
   it('the first begins, and the others wait for it', () => {
-    expect(outcomes({ make: undefined, sync: undefined })).toEqual([
-      'begins',
-      'Job/a-sync waits for Job/a-make: both work on the database',
-    ]);
+    expect(outcomes({ make: undefined, sync: undefined })).toEqual(['begins', 'Waiting: Job/a-make']);
   });
 
   it('none begins while another is at work, whether that comes before or after it', () => {
-    expect(outcomes({ make: undefined, sync: 'at work' })[0]).toBe(
-      'Job/a-make waits for Job/a-sync: both work on the database',
-    );
-    expect(outcomes({ make: 'at work', sync: undefined })[1]).toBe(
-      'Job/a-sync waits for Job/a-make: both work on the database',
-    );
+    expect(outcomes({ make: undefined, sync: 'at work' })[0]).toBe('Waiting: Job/a-sync');
+    expect(outcomes({ make: 'at work', sync: undefined })[1]).toBe('Waiting: Job/a-make');
   });
 
   it('a later one that has not started gives way, and an earlier one does not', () => {
     expect(outcomes({ make: undefined, sync: away('sync') })[0]).toBe('takes a-sync away');
-    expect(outcomes({ make: away('make'), sync: undefined })[1]).toBe(
-      'Job/a-sync waits for Job/a-make: both work on the database',
-    );
+    expect(outcomes({ make: away('make'), sync: undefined })[1]).toBe('Waiting: Job/a-make');
   });
 
   it('one with another lock, or none, waits for nobody', () => {

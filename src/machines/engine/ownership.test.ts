@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { mentioning } from '../../../test/support/messages.ts';
 import { digest, live, marksOf, otherDigest, scopeWith } from '../../../test/support/scope.ts';
 import { Builtin } from '../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from './annotations.ts';
@@ -103,8 +104,8 @@ describe('an object of our name that nobody controls', () => {
   it('says what a person can do', () => {
     const scope = scopeWith();
     const found = conflictWith(scope, password, secret(guessed), objectFor(scope, password, 'pw'));
-    expect(found?.message).toContain('openstack.k8s.io/adopt: Secret/a-pw=uid-of-a-pw');
-    expect(found?.message).toContain('Secret/a-pw with openstack.k8s.io/hand-over-to: Keystone/a');
+    expect(found?.message).toEqual(mentioning('openstack.k8s.io/adopt', 'Secret/a-pw=uid-of-a-pw'));
+    expect(found?.message).toEqual(mentioning('openstack.k8s.io/hand-over-to', 'Keystone/a'));
     expect(found).toMatchObject({ stalled: true, settled: false });
   });
 });
@@ -138,7 +139,7 @@ describe('an object of ours into which somebody has written so much that it is n
       reason: 'TooLarge',
       settled: true,
       stalled: true,
-      message: expect.stringMatching(/^Secret\/a-pw is 879 KiB large/),
+      message: mentioning('Secret/a-pw', '879 KiB'),
     });
   });
 });

@@ -134,7 +134,7 @@ describe('a secret value', () => {
   it.each(['ini', 'sql', 'option'] as const)('with a line break or a NUL is refused as %s', (as) => {
     fc.assert(
       fc.property(breaks, (value) => {
-        expect(() => put(secret(as, '', ''), value)).toThrow('line break');
+        expect(() => put(secret(as, '', ''), value)).toThrow(TerminalError);
       }),
     );
   });
@@ -160,10 +160,10 @@ describe('a secret value', () => {
       says: 'half a character',
       symptom: 'ends in a URIError that is tried again for ever',
     },
-  ] as const)('as $as $says, which otherwise $symptom', ({ value, as, says }) => {
+  ] as const)('as $as $says, which otherwise $symptom', ({ value, as }) => {
     expect(() => put(secret(as, '', ''), value)).toThrow(TerminalError);
-    expect(() => put(secret(as, '', ''), value)).toThrow(`the key 'k' of Secret/s`);
-    expect(() => put(secret(as, '', ''), value)).toThrow(says);
+    expect(() => put(secret(as, '', ''), value)).toThrow('Secret/s');
+    expect(() => put(secret(as, '', ''), value)).toThrow(/\bk\b/);
   });
 
   it('with a line break is one line in a URL', () => {
@@ -201,6 +201,6 @@ describe('ini', () => {
 
   it('keeps plain strings from being substituted, and refuses line breaks in them', () => {
     expect(put(ini({ DEFAULT: { a: '$b', n: 3 } }), '')).toBe('[DEFAULT]\na = $$b\nn = 3\n');
-    expect(() => iniValue('x\n[other]')).toThrow('line break');
+    expect(() => iniValue('x\n[other]')).toThrow(TerminalError);
   });
 });

@@ -120,7 +120,8 @@ describe('A step whose children follow the spec', () => {
     cloud.world.faults.begin('image-missing:s-backend-b');
     await write(['a', 'b']);
     const why = (): string => conditionOf(cr(), 'Ready')?.message ?? '';
-    expect(await cloud.clock.until(() => /Deployment\/s-backend-b.*ImagePull/.test(why()), 600_000)).toBe(true);
+    expect(await cloud.clock.until(() => why().includes('ImagePull'), 600_000)).toBe(true);
+    expect(why()).toContain('Deployment/s-backend-b');
     cloud.world.faults.end('image-missing:s-backend-b');
     await settled();
     expect(Object.keys(there()).sort()).toEqual([

@@ -1,5 +1,6 @@
 import { Environment } from '@marcbachmann/cel-js';
 import { describe, expect, it } from 'vitest';
+import { mentioning } from '../../../../test/support/messages.ts';
 import { kinds } from '../../index.ts';
 import { isAllowed } from '../images.ts';
 import { defaultSettings } from '../settings.ts';
@@ -78,10 +79,9 @@ describe('an image is allowed, by the operator and by the policy that it ships',
 describe('the admission policy', () => {
   it('names the field, the image and the list', () => {
     const spec = { keystone: { image: 'one.example/a:1' }, glance: { image: 'quay.io/b' }, nova: {} };
-    expect(refusal({ spec }, null, 'quay.io')).toBe(
-      'spec.keystone.image one.example/a:1 is none of the images that the operator was installed to run (quay.io): ' +
-        'use one of those, or ask whoever installed it to allow this one',
-    );
+    const message = refusal({ spec }, null, 'quay.io');
+    expect(message).toEqual(mentioning('spec.keystone.image', 'one.example/a:1', 'quay.io'));
+    expect(message).not.toMatch(/glance|nova|quay\.io\/b/);
   });
 
   it('lets a resource be changed whose image it would not admit today, and not to another such image', () => {

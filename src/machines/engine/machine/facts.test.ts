@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { mentioning } from '../../../../test/support/messages.ts';
 import type { Due, Finding, Observation } from '../child.ts';
 import { fold, type StepFact } from './facts.ts';
 
@@ -135,6 +136,8 @@ describe('fold', () => {
   });
 
   it('says of what is there and not as wanted also why', () => {
-    expect(fold([finding('ready', true, { due })], undefined).message).toBe('it is ready; for the test');
+    expect(fold([finding('ready', true, { due })], undefined).message).toEqual(
+      mentioning('it is ready', 'for the test'),
+    );
   });
 });

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { mentioning } from '../../../../test/support/messages.ts';
 import { deletionSteps, fact, lifecycles, progresses, type Facts } from './facts.ts';
 import { describeTerm, evaluate } from './terms.ts';
 
@@ -41,15 +42,13 @@ describe('evaluate', () => {
       term: 'not deleting',
       holds: true,
       read: { path: 'lifecycle', value: 'paused', wanted: 'not deleting' },
-      because: 'the resource is paused',
+      because: mentioning('paused'),
     });
     expect(evaluate({ name: 'done', step: 'Stopped' }, facts('deleting', 'done')).read).not.toHaveProperty('object');
   });
 
   it('throws where nobody has such a fact: a mistake in a declaration', () => {
-    expect(() => evaluate({ name: 'done', step: 'Nonsense' }, facts('live'))).toThrow(
-      "no fact for the step 'Nonsense'",
-    );
+    expect(() => evaluate({ name: 'done', step: 'Nonsense' }, facts('live'))).toThrow('Nonsense');
   });
 });
 

@@ -79,7 +79,8 @@ it.each(['broker-user', 'app-credential'])(
     const [before, revoked] = [pods(), run(`${id}-revoke`)];
     cloud.world.faults.begin(`job-fail:c-nova-${id}-grant`);
     await rotate(id);
-    await until(() => why().includes(`Job/c-nova-${id}-grant`) && why().includes('failed'));
+    const reason = () => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.reason;
+    await until(() => reason() === 'JobFailed' && why().includes(`Job/c-nova-${id}-grant`));
     await cloud.clock.advance(120_000);
     expect(pods()).toEqual(before);
 
@@ -147,5 +148,5 @@ it('a service says so where its broker takes no users', async () => {
   const spec = cloud.cr('Neutron', 'c-neutron')?.['spec'] as object;
   await cloud.apply('Neutron', 'other', { ...spec, leastPrivilege: true });
   const said = () => conditionOf(cloud.cr('Neutron', 'other'), 'Ready')?.message ?? '';
-  await until(() => said().includes('RabbitMQ/c-rabbitmq takes no users of services: write leastPrivilege: true'));
+  await until(() => said().includes('RabbitMQ/c-rabbitmq') && said().includes('leastPrivilege'));
 });

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { mentioning } from '../../../../test/support/messages.ts';
 import { digest, live, mariadbSaying, pod, scopeWith } from '../../../../test/support/scope.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { learn, type Ledger } from '../../engine/ledger.ts';
@@ -148,8 +149,7 @@ describe('the identity of the data', () => {
     const scope = given({ ...saying({ dataID: 'd2' }), record: { dataID: 'd1' } });
     const { blocked } = trustedIdentity(scope) as { blocked: { message: string } };
     expect(blocked).toMatchObject({ stalled: true, reason: 'DataReplaced', by: { kind: 'MariaDB', name: 'mariadb' } });
-    expect(blocked.message).toContain('accept-data: d2=restored');
-    expect(blocked.message).toContain('d2=empty');
+    expect(blocked.message).toEqual(mentioning('accept-data', 'd2=restored', 'd2=empty'));
     expect(databaseJob<Spec>().look(scope)).toMatchObject({ is: 'blocked', stalled: true, reason: 'DataReplaced' });
     expect(databaseJob<Spec>().look(scope).due).toBeUndefined();
   });
@@ -246,7 +246,7 @@ describe('the Job that makes the database', () => {
       'ready',
     );
     const found = databaseJob<Spec>().look(given({ ...saying({ dataID: 'd1' }), objects: [changed], record }));
-    expect(found).toMatchObject({ is: 'lost', message: 'Job/a-db-create has to run: password changed' });
+    expect(found).toMatchObject({ is: 'lost', reason: 'NotRun', message: mentioning('Job/a-db-create', 'password') });
   });
 
   it('uses the image of the MariaDB it speaks to, and holds no password', () => {
@@ -261,6 +261,7 @@ describe('the Job that makes the database', () => {
 
 describe('the Job that drops the database', () => {
   const made = { dataID: 'd1', jobs: { 'db-create': { database: 'd1' } } };
+  const config = live(Builtin.Secret, 'a-config', { digests: {} });
 
   it.each([
     { what: 'it was never made', more: saying({ dataID: 'd1' }), told: false },
@@ -270,15 +271,17 @@ describe('the Job that drops the database', () => {
       told: true,
     },
     { what: 'MariaDB/mariadb is gone', more: { record: made }, told: true },
-  ])('is skipped where $what, with an Event: $told', ({ what, more, told }) => {
-    const found = dropJob<Spec>().look(given(more));
-    expect(found).toMatchObject({ is: 'ready', settled: true, reason: 'Skipped' });
-    expect(found.message).toContain(what);
+  ])('is skipped where $what, with an Event: $told', ({ more, told }) => {
+    const found = dropJob<Spec>().look(given({ ...more, objects: [config] }));
+    expect(found).toMatchObject({
+      is: 'ready',
+      settled: true,
+      reason: 'Skipped',
+      by: { kind: 'MariaDB', name: 'mariadb' },
+    });
     expect(found.due).toBeUndefined();
     expect((found.notes ?? []).map((note) => note.reason)).toEqual(told ? ['CleanUpSkipped'] : []);
   });
-
-  const config = live(Builtin.Secret, 'a-config', { digests: {} });
 
   it('is skipped where what it reads is gone, and while a foreground deletion takes away whatever is made', () => {
     expect(dropJob<Spec>().look(given({ ...saying({ dataID: 'd1' }), record: made })).message).toContain(

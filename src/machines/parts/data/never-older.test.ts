@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../../../test/support/cloud.ts';
+import { mentioning } from '../../../../test/support/messages.ts';
 import { Builtin } from '../../../kube/object.ts';
 
 const mine = 'quay.io/openstack.kolla';
@@ -32,8 +33,8 @@ describe.each([
     const running = set()?.metadata.generation;
     await cloud.apply(kind, 'a', { image: before });
     expect(await cloud.clock.until(() => isRefused(kind), 10_000)).toBe(true);
-    const last = /:([0-9]+\.[0-9]+)/.exec(now)?.[1];
-    expect(stalled(kind)?.message).toContain(`PersistentVolumeClaim/data-a-0 was written by ${last}`);
+    const last = /:([0-9]+\.[0-9]+)/.exec(now)![1]!;
+    expect(stalled(kind)?.message).toEqual(mentioning('PersistentVolumeClaim/data-a-0', 'spec.image', last));
     await cloud.clock.advance(600_000);
     expect(set()?.metadata.generation).toBe(running);
     await cloud.apply(kind, 'a', { image: now });

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { mentioning } from '../../../../test/support/messages.ts';
 import { Shell } from '../../../../test/support/shell.ts';
 import { roomAt } from './room.ts';
 
@@ -10,7 +11,5 @@ it.each([
   const df = `echo "Filesystem 1024-blocks Used Available Capacity Mounted on"; echo "/dev/x ${kib} 1 ${free} 1% /data"`;
   const ended = new Shell({ df }).run(roomAt('/data'));
   expect(ended.status).toBe(status);
-  expect(ended.stdout).toBe(
-    status === 0 ? '' : 'the volume is nearly full, 400 of 10240 MiB are free: give it more by spec.storage.size\n',
-  );
+  expect(ended.stdout).toEqual(status === 0 ? '' : mentioning('400', '10240', 'spec.storage.size'));
 });

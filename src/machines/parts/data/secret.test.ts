@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { digest, live, marksOf, now, otherDigest, scopeWith } from '../../../../test/support/scope.ts';
+import { mentioning } from '../../../../test/support/messages.ts';
+import { digest, live, marksOf, now, otherDigest, revertsDrift, scopeWith } from '../../../../test/support/scope.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import type { Files } from '../../engine/child.ts';
@@ -58,12 +59,16 @@ describe('a generated Secret', () => {
   });
 
   it.each([
-    { what: 'another value', live: { password: digest('v2') }, noted: ["Secret/a-pw: somebody changed 'password'"] },
+    {
+      what: 'another value',
+      live: { password: digest('v2') },
+      noted: [{ reason: 'SecretChanged', message: mentioning('Secret/a-pw', 'password') }],
+    },
     { what: 'the same value', live: { password: digest('v1') }, noted: [] },
     { what: 'a digest of another key', live: { password: otherDigest('v2') }, noted: [] },
   ])('with $what than recorded leads to $noted.length warnings', ({ live: digests, noted }) => {
     const found = plain.look(scope({ objects: [made({}, digests)], record: known }));
-    expect((found.notes ?? []).map((note) => note.message)).toEqual(noted);
+    expect(found.notes ?? []).toMatchObject(noted);
     expect(found.is).toBe('ready');
   });
 
@@ -132,9 +137,7 @@ describe('a Secret that cannot be replaced', () => {
         reason: 'SecretLost',
         due: { verb: 'reclaim' },
       });
-      expect(found.message).toContain(
-        'because Job/a-db-sync was made with it; restore it from a backup with the keys password',
-      );
+      expect(found.message).toEqual(mentioning('Secret/a-pw', 'Job/a-db-sync was made with it', 'password'));
     }
   });
 
@@ -166,7 +169,8 @@ describe('rotation', () => {
 
   it('follows a changed interval', () => {
     expect(timed.look(scope({ objects: [made()], spec: { hours: 1 }, now: now + hour })).due).toMatchObject({
-      why: 'every 1 h',
+      verb: 'rotate',
+      why: mentioning('1'),
     });
   });
 
@@ -196,7 +200,9 @@ describe('rotation', () => {
     const found = look({ secretName: 'mine' });
     expect(found?.due?.verb).not.toBe('rotate');
     expect(found).toMatchObject({ is: 'ready', learned: { handled: { rotate: 'db-password=1' } } });
-    expect(found?.notes?.[0]?.message).toContain('the password is that of Secret/mine');
+    expect(found?.notes).toMatchObject([
+      { reason: 'UnknownRotation', message: mentioning('Secret/mine', 'spec.database.secretName') },
+    ]);
   });
 
   it('is not done again where it was done and the record of it was lost, but noted', () => {
@@ -261,13 +267,11 @@ describe('a Secret of the user', () => {
   it('is not said to be missing where nobody could look', () => {
     const found = user.look(scope({ ...own, unread: ['Secret/mine'] }));
     expect(found).toMatchObject({ is: 'blocked', reason: 'SecretUnread' });
-    expect(found.message).not.toContain('create');
+    expect(found.message).not.toBe(user.look(scope(own)).message);
   });
 
   it('tells what to create', () => {
-    expect(user.look(scope(own)).message).toBe(
-      "Secret/mine, named in spec.own, does not exist; create it with the key 'password'",
-    );
+    expect(user.look(scope(own)).message).toEqual(mentioning('Secret/mine', 'spec.own', 'password'));
   });
 });
 
@@ -307,20 +311,22 @@ describe('a Secret with configuration', () => {
     {
       what: 'a password in it changed',
       objects: () => [made({}, { password: digest('v2') }), rendered()],
-      why: 'what is wanted has changed',
+      isRepair: false,
     },
     {
       what: 'somebody edited a file',
       objects: () => [made(), rendered({ digests: { 'a.conf': digest('edited') } })],
-      why: 'its data was changed by somebody else',
+      isRepair: true,
     },
     {
       what: 'somebody took a file away',
       objects: () => [made(), rendered({ digests: {} })],
-      why: 'its data was changed by somebody else',
+      isRepair: true,
     },
-  ])('is written again when $what', ({ objects, why }) => {
-    expect(config.look(scope({ objects: objects() })).due).toMatchObject({ verb: 'apply', why, files });
+  ])('is written again when $what', ({ objects, isRepair }) => {
+    const { due } = config.look(scope({ objects: objects() }));
+    expect(due).toMatchObject({ verb: 'apply', files });
+    expect(revertsDrift(due)).toBe(isRepair);
   });
 
   it('loses a file that somebody added, and is made anew where somebody made it immutable', () => {
@@ -330,7 +336,7 @@ describe('a Secret with configuration', () => {
     expect(look({ ...rendered(), immutable: true })).toBeUndefined();
     expect(look({ ...rendered({ digests: {} }), immutable: true })).toMatchObject({
       verb: 'delete',
-      why: 'its data was changed by somebody else, and somebody has made it immutable: it is made anew',
+      ref: { name: 'a-config' },
     });
   });
 

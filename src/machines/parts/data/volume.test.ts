@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { mentioning } from '../../../../test/support/messages.ts';
 import { live, marksOf, scopeWith } from '../../../../test/support/scope.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
@@ -59,7 +60,7 @@ describe('a volume claim', () => {
     const conditions = [{ type: 'ControllerResizeError', status: 'True', message: 'no room' }];
     const found = look({ objects: [claim('u1', { status: { capacity: { storage: '5Gi' }, conditions } })] });
     expect(found).toMatchObject({ settled: true, stalled: true, reason: 'VolumeNotGrown' });
-    expect(found.message).toMatch(/asks for \S+ and has 5Gi: no room$/);
+    expect(found.message).toEqual(mentioning('10Gi', '5Gi', 'no room'));
   });
 
   it('that is not bound is waited for, and teaches nothing', () => {
@@ -151,7 +152,7 @@ describe('a volume that is another one', () => {
   it('is refused, and stays unknown, until a person says what to think of it', () => {
     const found = look({ record, objects });
     expect(found).toMatchObject({ is: 'failed', settled: false, stalled: true, reason: 'DataReplaced' });
-    expect(found.message).toContain('accept-data: u2=restored');
+    expect(found.message).toEqual(mentioning('accept-data', 'u2=restored'));
     expect(found.learned).toBeUndefined();
     expect(found.due).toBeUndefined();
   });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { mentioning } from '../../../../test/support/messages.ts';
 import { live, scopeWith } from '../../../../test/support/scope.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { fold } from '../../engine/machine/facts.ts';
@@ -39,31 +40,35 @@ describe('a part on nodes', () => {
       what: 'the operator may not',
       given: scopeWith({ objects: [privileged] }),
       reason: 'PrivilegedOff',
-      says: 'The switch (DaemonSet/a-switch) is off: it needs root on nodes; start the operator with --allow-privileged (in its chart clouds.allowPrivileged) to have it',
+      data: ['DaemonSet/a-switch', '--allow-privileged', 'clouds.allowPrivileged'],
     },
     {
       what: 'the namespace says nothing',
       given: scope(namespace()),
       reason: 'NamespaceNotPrivileged',
-      says: 'The switch (DaemonSet/a-switch) is off: it needs a namespace that enforces Pod Security privileged, and Namespace/ns does not say so; label it pod-security.kubernetes.io/enforce=privileged to have it',
+      data: ['DaemonSet/a-switch', 'Namespace/ns', 'pod-security.kubernetes.io/enforce=privileged'],
     },
     {
       what: 'the namespace says another level',
       given: scope(namespace({ 'pod-security.kubernetes.io/enforce': 'baseline' })),
       reason: 'NamespaceNotPrivileged',
-      says: 'The switch (DaemonSet/a-switch) is off: it needs a namespace that enforces Pod Security privileged, and Namespace/ns says baseline; label it pod-security.kubernetes.io/enforce=privileged to have it',
+      data: ['DaemonSet/a-switch', 'Namespace/ns', 'baseline', 'pod-security.kubernetes.io/enforce=privileged'],
     },
     {
       what: 'no label could hold the names',
       given: scopeWith({ ...allowed, objects: [privileged], name: 'a'.repeat(61) }),
       reason: 'LabelTooLong',
-      says: `The switch (DaemonSet/${'a'.repeat(61)}-switch) is off: nodes would opt in by the label openstack.k8s.io/network=ns.${'a'.repeat(61)}, whose value is longer than the 63 characters of a label; use a shorter name or namespace`,
+      data: [`DaemonSet/${'a'.repeat(61)}-switch`, `openstack.k8s.io/network=ns.${'a'.repeat(61)}`, '63'],
     },
-  ])('is off where $what: its step is done, and the condition says why', ({ given, reason, says }) => {
+  ])('is off where $what: its step is done, and the condition says why', ({ given, reason, data }) => {
     const found = part.look(given);
     expect(found).toMatchObject({ is: 'ready', settled: true, reason });
     expect(found.due).toBeUndefined();
-    expect(fold([found], undefined)).toMatchObject({ is: 'done', healthy: true, message: says });
+    expect(fold([found], undefined)).toMatchObject({
+      is: 'done',
+      healthy: true,
+      message: mentioning('The switch', ...data),
+    });
   });
 
   it('that is there is taken away where it is off, with the reason', () => {

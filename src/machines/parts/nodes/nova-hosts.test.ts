@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { mentioning } from '../../../../test/support/messages.ts';
 import { live, mariadbSaying, scopeWith } from '../../../../test/support/scope.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
@@ -149,7 +150,7 @@ describe('a compute that is gone', () => {
     expect(story.run('forget-hosts', one)).toBe('two');
     expect(isOvertaken(story.ledger.jobs['forget-hosts'] ?? {})).toBe(true);
     const { due } = story.look('forget-hosts', both);
-    expect(due).toMatchObject({ verb: 'delete', why: 'the compute two is back' });
+    expect(due).toMatchObject({ verb: 'delete', why: mentioning('two') });
     story.run('forget-hosts', both);
     expect(story.run('discover-hosts', both, '')).toBe('one two');
   });
@@ -157,17 +158,19 @@ describe('a compute that is gone', () => {
   it('stays with its servers, which is said, and is tried again on request', () => {
     const story = left();
     expect(story.run('forget-hosts', one, 'two=servers')).toBe('two');
-    const message =
-      'computes are gone and still have servers: two; evacuate or delete those; ' +
-      'then run kubectl openstack retry nova/a';
+    const message = mentioning('two', 'kubectl openstack retry nova/a');
     expect(story.look('forget-hosts', one)).toMatchObject({
       is: 'ready',
       message,
       notes: [{ type: 'Warning', reason: 'ComputeKept', message }],
     });
+    expect(story.look('forget-hosts', one).message).toMatchSnapshot();
     const asked = { ...one, annotations: { [Annotation.retry]: 'now' } };
     expect(story.run('forget-hosts', asked, 'none')).toBe('two');
     expect(story.run('forget-hosts', asked, 'none')).toBeUndefined();
-    expect(story.look('forget-hosts', one).message).toBe('Job/a-forget-hosts has succeeded');
+    const after = story.look('forget-hosts', one);
+    expect(after.reason).toBe('Succeeded');
+    expect(after.message).not.toEqual(message);
+    expect(after.notes).toBeUndefined();
   });
 });

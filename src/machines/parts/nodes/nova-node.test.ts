@@ -192,7 +192,7 @@ describe('a node that is labelled for another cloud', () => {
     const refused = run(shell, 'b/nova');
     expect(refused).toMatchObject({
       status: 1,
-      stdout: expect.stringContaining('servers of the cloud a/nova') as string,
+      stdout: expect.stringContaining('a/nova') as string,
     });
     expect(run(shell, 'a/nova').status).toBe(0);
     expect(existsSync(identity(shell))).toBe(true);

@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
+import { mentioning } from '../../../../test/support/messages.ts';
 import { digest, live, scopeWith } from '../../../../test/support/scope.ts';
+import { Shell } from '../../../../test/support/shell.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { Finding } from '../../engine/child.ts';
 import { fill } from '../../engine/text.ts';
@@ -93,7 +95,12 @@ describe('Open vSwitch on a node', () => {
 
   it('does not start beside another', () => {
     const [alone] = podOf('ovs').initContainers ?? [];
-    expect(alone?.command?.[2]).toContain('an Open vSwitch that is none of this cloud runs on this node');
+    const shell = new Shell({ 'ovsdb-client': 'exit "$CLIENT_STATUS"' });
+    const run = (CLIENT_STATUS: string) => shell.run(alone?.command?.[2] ?? '', {}, { CLIENT_STATUS });
+    const [answered, unanswered] = [run('0'), run('1')];
+    shell.end();
+    expect(answered).toEqual({ status: 1, stdout: mentioning('Open vSwitch') });
+    expect(unanswered).toEqual({ status: 0, stdout: '' });
     expect(alone?.securityContext).toMatchObject({ allowPrivilegeEscalation: false });
   });
 
@@ -118,7 +125,7 @@ describe('Open vSwitch on a node', () => {
   ])('on a node whose kernel $kernel uses the datapath $datapath, and says so', ({ loads, lists, datapath }) => {
     const { said, remembered } = datapathOf({ modprobe: loads, 'ovs-dpctl': lists });
     expect(remembered).toBe(`${datapath}\n`);
-    expect(said).toMatch(new RegExp(`^the kernel has .*\\(datapath ${datapath}\\)\n$`));
+    expect(said).toContain(datapath);
   });
 
   it('goes to nodes that are labelled for this OVNNetwork, whatever the databases ask of theirs', () => {
@@ -157,7 +164,7 @@ describe('ovn-controller on a node', () => {
       is: 'blocked',
       settled: false,
       reason: 'NoAddress',
-      message: 'Service/a-sb-db-0 has no address yet',
+      by: { kind: 'Service', name: 'a-sb-db-0' },
     });
   });
 

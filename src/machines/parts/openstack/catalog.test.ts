@@ -19,8 +19,8 @@ describe('the Job for an entry in the catalog', () => {
     { objects: [config], missing: 'a-service-password' },
     { objects: [password], missing: 'a-config' },
   ])('is not begun, and so not begun twice, while Secret/$missing is not there', ({ objects, missing }) => {
-    const { due, message } = entry.look(scopeWith({ objects }));
-    expect({ due, message }).toEqual({ due: undefined, message: `Secret/${missing} is not there yet` });
+    const { due, reason, by } = entry.look(scopeWith({ objects }));
+    expect({ due, reason, by }).toEqual({ due: undefined, reason: 'Waiting', by: { kind: 'Secret', name: missing } });
   });
 
   it('is begun once it has all that it reads', () => {

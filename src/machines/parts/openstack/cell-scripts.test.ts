@@ -98,7 +98,8 @@ describe('the computes', () => {
   });
 
   it('are named where they never report', () => {
-    shell.write('reported', 'one', 'two-2');
-    expect(discover('one', 'two')).toEqual({ status: 1, stdout: 'these computes never reported: two\n' });
+    shell.write('reported', 'node-a', 'node-b-2');
+    const { status, stdout } = discover('node-a', 'node-b');
+    expect({ status, named: stdout.match(/node-[\w-]+/g) }).toEqual({ status: 1, named: ['node-b'] });
   });
 });

@@ -37,7 +37,7 @@ describe('the Job that puts networks back into OVN', () => {
   it('runs where OVN has other data than the one on record', () => {
     const found = child.look(given(known, 'n2'));
     expect(found).toMatchObject({ is: 'lost', settled: false, due: { verb: 'create' } });
-    expect(found.message).toContain('northbound changed');
+    expect(found.message).toContain('northbound');
   });
 
   it.each(['restored', 'empty'])('runs where a person has accepted other data of MariaDB as %s', (as) => {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { mentioning, numbersIn } from '../../../../test/support/messages.ts';
 import { now, pod } from '../../../../test/support/scope.ts';
 import { look, key, jobFor, ended } from '../../../../test/support/some-job.ts';
 import { Annotation } from '../../engine/annotations.ts';
@@ -33,7 +34,7 @@ describe('a Job that failed', () => {
     expect(early).toMatchObject({ is: 'failed', settled: false, wakeAt: now + seconds * 1000, failures: attempt });
     expect(early.due).toBeUndefined();
     const late = look({ objects: [failed(attempt)], now: now + seconds * 1000 });
-    expect(late.due).toMatchObject({ verb: 'delete', uid: 'uid-of-job', why: `try ${attempt + 1}` });
+    expect(late.due).toMatchObject({ verb: 'delete', uid: 'uid-of-job', why: mentioning(String(attempt + 1)) });
   });
 
   it.each([
@@ -46,15 +47,15 @@ describe('a Job that failed', () => {
   });
 
   it('tells exit code, end of the log and when it tries again', () => {
-    expect(look({ objects: [failed(2), crashed] }).message).toBe(
-      'Job/a-sync failed (try 2): Pod/a-sync-x ended with exit code 3: no such table; next try 2026-01-01T00:00:20.000Z',
-    );
+    const { message } = look({ objects: [failed(2), crashed] });
+    expect(message).toEqual(mentioning('Job/a-sync', 'Pod/a-sync-x', 'no such table', '2026-01-01T00:00:20'));
+    expect(numbersIn(message)).toEqual([2, 3]);
   });
 
   it('counts past its deadline as failed, and says so', () => {
     const found = look({ objects: [failed(1, { reason: 'DeadlineExceeded' })], settings: { jobDeadlineSeconds: 60 } });
     expect(found).toMatchObject({ is: 'failed', reason: 'JobDeadlineExceeded' });
-    expect(found.message).toContain('deadline of 60 s exceeded');
+    expect(found.message).toContain('60');
   });
 
   it('counts on when it is made again for the same key, and from 1 for another', () => {
@@ -68,7 +69,7 @@ describe('a Job that failed', () => {
   it('is replaced at once for a nonce, which acts once', () => {
     const annotations = { [Annotation.retry]: 'now' };
     const asked = look({ objects: [failed(9)], annotations });
-    expect(asked).toMatchObject({ due: { verb: 'delete', why: 'retry now' } });
+    expect(asked).toMatchObject({ due: { verb: 'delete', why: mentioning('now') } });
     // The request may be lost: the nonce is spent only when a Job carries it.
     expect(asked.learned?.handled).toBeUndefined();
     const carried = jobFor('new', ended('Failed', { reason: 'BackoffLimitExceeded' }), {

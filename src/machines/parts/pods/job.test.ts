@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { mentioning, numbersIn } from '../../../../test/support/messages.ts';
 import { digest, live, now, otherDigest, pod } from '../../../../test/support/scope.ts';
 import {
   type Spec,
@@ -65,7 +66,7 @@ describe('a Job that runs', () => {
       reason: 'ImagePullBackOff',
       by: { kind: 'Pod', name: 'a-sync-x' },
     });
-    expect(found.message).toBe('Job/a-sync waits: Pod/a-sync-x: ImagePullBackOff (image new): no such image');
+    expect(found.message).toEqual(mentioning('Job/a-sync', 'Pod/a-sync-x', 'ImagePullBackOff', 'new', 'no such image'));
   });
 
   it('has its labels brought back, and never its spec sent again', () => {
@@ -104,10 +105,11 @@ describe('a Job whose Pod has containers of others', () => {
   });
 
   it('has failed when its own program has, and is tried again', () => {
-    const pods = [withProgram({ terminated: { exitCode: 3, message: 'no', finishedAt: at(now - 60_000) } })];
+    const pods = [withProgram({ terminated: { exitCode: 3, message: 'boom', finishedAt: at(now - 60_000) } })];
     const found = look({ objects: [jobFor('new'), ...pods] });
     expect(found).toMatchObject({ is: 'failed', reason: 'JobFailed', due: { verb: 'delete' } });
-    expect(found.message).toContain('ended with exit code 3: no');
+    expect(found.message).toContain('boom');
+    expect(numbersIn(found.message)).toContain(3);
   });
 
   it('has not begun while only they have, and gives way to another wish at once', () => {
@@ -144,8 +146,7 @@ describe('a Job that succeeded', () => {
 
   it('and did not say what it had to counts as failed, and is tried again', () => {
     const found = look({ objects: [jobFor('new', ended('Complete')), ownPod('Succeeded', {}, 'NO WORD')] });
-    expect(found).toMatchObject({ is: 'failed', settled: false });
-    expect(found.message).toContain('it ended well, but did not say a word');
+    expect(found).toMatchObject({ is: 'failed', settled: false, reason: 'JobFailed', message: mentioning('a word') });
     expect(found.due?.verb ?? found.wakeAt).toBeDefined();
   });
 
@@ -181,7 +182,7 @@ describe('a Job that succeeded', () => {
     expect(second.settled).toBe(false);
     expect(second.due?.verb).toBe(due);
     const third = look({ record: { jobs } });
-    expect(third).toMatchObject({ is: 'lost', message: expect.stringContaining('another run was begun') });
+    expect(third).toMatchObject({ is: 'lost', reason: 'NotRun' });
     expect(third.due?.verb).toBe('create');
     const again = look({ record: { jobs }, objects: [jobFor('new', ended('Complete')), ownPod('Succeeded')] });
     expect(again).toMatchObject({ is: 'ready', settled: true, learned: { jobs: { sync: key('new') } } });
@@ -218,7 +219,7 @@ describe('a Job that succeeded', () => {
     const ran = jobFor('new', ended('Complete'));
     const record = { jobs: { sync: { image: 'new', password: otherDigest('the one before') } } };
     const found = look({ record, objects: [ran], digest: otherDigest });
-    expect(found).toMatchObject({ is: 'lost', message: 'Job/a-sync has to run again: password changed' });
+    expect(found).toMatchObject({ is: 'lost', reason: 'KeyChanged', message: mentioning('Job/a-sync', 'password') });
     expect(look({ record: done, objects: [ran], digest: otherDigest }).is).toBe('ready');
   });
 
@@ -229,7 +230,7 @@ describe('a Job that succeeded', () => {
       learned: { jobs: { sync: key('new', now.digest) } },
     });
     const other = { jobs: { sync: { image: 'new', password: digest('another one') } } };
-    expect(look({ ...now, record: other }).message).toBe('Job/a-sync has to run: password changed');
+    expect(look({ ...now, record: other })).toMatchObject({ reason: 'NotRun', message: mentioning('password') });
   });
 });
 
@@ -240,7 +241,8 @@ describe('a Job whose key changed', () => {
   it('is lost, and run again when nothing of it is there', () => {
     const found = look({ record: before });
     expect(found).toMatchObject({ is: 'lost', settled: false, due: { verb: 'create' } });
-    expect(found.message).toBe('Job/a-sync has to run: image changed');
+    expect(found).toMatchObject({ reason: 'NotRun', message: mentioning('Job/a-sync', 'image') });
+    expect(found.message).not.toContain('password');
   });
 
   it.each([

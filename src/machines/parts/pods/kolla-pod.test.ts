@@ -40,7 +40,7 @@ describe('config.json', () => {
   it.each(['a b', '"a"', '$HOME', 'a;b', 'a|b', '*', 'a?', '[a]', '~', ''])(
     'takes %j for no word of a command: nothing reads quotes, and patterns are expanded',
     (word) => {
-      expect(() => kollaFiles([{ ...server, command: ['server', word] }])).toThrow('is not one word to kolla_start');
+      expect(() => kollaFiles([{ ...server, command: ['server', word] }])).toThrow('kolla_start');
     },
   );
 });

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { numbersIn } from '../../../../test/support/messages.ts';
 import type { KubeObject } from '../../../kube/object.ts';
 import { membersNow, membersState, replicasNow, type Cluster } from './members.ts';
+import { statefulSetState } from './rollout.ts';
 
 type How = 'answers' | 'lost' | 'out of sight' | 'coming back' | 'has no room';
 
@@ -89,23 +91,22 @@ describe('A cluster', () => {
   });
 
   it('is not complete while it is to have more members, or fewer', () => {
-    expect(membersState(set(1), [pod(0, well)], 3)).toMatchObject({
-      complete: false,
-      message: '1 of 1 replicas ready; 3 wanted',
-    });
+    const { complete, message } = membersState(set(1), [pod(0, well)], 3);
+    expect({ complete, counts: numbersIn(message) }).toEqual({ complete: false, counts: [1, 1, 3] });
     expect(membersState(set(1), [pod(0, well)], 1)).toMatchObject({ complete: true, rolling: false });
   });
 
   it('counts all that answer while one ends, though it was changed long ago', () => {
     const live = set(3);
     live['status'] = { ...(live['status'] as object), currentRevision: 'first', readyReplicas: 2, updatedReplicas: 2 };
-    expect(membersState(live, [pod(0, well), pod(1, well), pod(2, lost)], 3).message).toBe('2 of 3 replicas ready');
+    expect(numbersIn(membersState(live, [pod(0, well), pod(1, well), pod(2, lost)], 3).message)).toEqual([2, 3]);
   });
 
   it('says that it has no majority', () => {
     const live = set(3);
     live['status'] = { ...(live['status'] as object), readyReplicas: 1 };
     const { message } = membersState(live, [pod(0, well), pod(1, lost), pod(2, lost)], 3);
-    expect(message).toBe('1 of 3 replicas ready, which is no majority');
+    expect(numbersIn(message)).toEqual([1, 3]);
+    expect(message).not.toBe(statefulSetState(live).message);
   });
 });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { numbersIn } from '../../../../test/support/messages.ts';
 import type { KubeObject } from '../../../kube/object.ts';
-import { type Counts, deploymentState, statefulSetState } from './rollout.ts';
+import { type Counts, deploymentState, type Rollout, statefulSetState } from './rollout.ts';
 
 function live(wanted: number, all: number, updated: number, answering: number, more: Counts = {}): KubeObject {
   const counts = { replicas: all, updatedReplicas: updated, readyReplicas: answering, availableReplicas: answering };
@@ -14,6 +15,7 @@ function live(wanted: number, all: number, updated: number, answering: number, m
   };
 }
 
+const withCounts = (rollout: Rollout) => ({ ...rollout, counts: numbersIn(rollout.message) });
 const changed = { updateRevision: 'b' };
 const upTo = (most: number): number[] => Array.from({ length: most + 1 }, (_, count) => count);
 
@@ -30,31 +32,23 @@ describe('A rollout', () => {
             const { complete, message } = stateOf(live(wanted, all, updated, answering, more));
             const counts = `${wanted} wanted, ${all} there, ${updated} updated, ${answering} answer: ${message}`;
             expect(complete, counts).toBe([all, updated, answering].every((count) => count === wanted));
-            expect(/^(\d) of \1 [a-z ]+$/.test(message), counts).toBe(complete);
-            expect(parseInt(message, 10), counts).toBeLessThanOrEqual(Math.min(wanted, answering));
+            const numbers = numbersIn(message);
+            expect(numbers.length === 2 && numbers[0] === numbers[1], counts).toBe(complete);
+            expect(numbers[0], counts).toBeLessThanOrEqual(Math.min(wanted, answering));
           }
   });
 
   it('to fewer Pods is a change that was asked for, not an outage', () => {
-    expect(statefulSetState(live(3, 4, 3, 4))).toMatchObject({
-      rolling: true,
-      message: '3 of 3 replicas ready; 1 more still to end',
-    });
-    expect(deploymentState(live(1, 3, 3, 3))).toMatchObject({
-      rolling: true,
-      message: '1 of 1 replicas available; 2 more still to end',
-    });
+    expect(withCounts(statefulSetState(live(3, 4, 3, 4)))).toMatchObject({ rolling: true, counts: [3, 3, 1] });
+    expect(withCounts(deploymentState(live(1, 3, 3, 3)))).toMatchObject({ rolling: true, counts: [1, 1, 2] });
   });
 
   it('that is taken back is not complete while a Pod of it runs', () => {
-    expect(statefulSetState(live(3, 3, 2, 3))).toMatchObject({
-      complete: false,
-      message: '3 of 3 replicas ready; 1 of them still to be replaced',
-    });
+    expect(withCounts(statefulSetState(live(3, 3, 2, 3)))).toMatchObject({ complete: false, counts: [3, 3, 1] });
   });
 
   it('counts the new Pods, and says so, while old ones answer', () => {
-    expect(statefulSetState(live(3, 3, 0, 3, changed)).message).toBe('0 of 3 new replicas ready');
-    expect(deploymentState(live(2, 3, 1, 3)).message).toBe('1 of 2 new replicas available');
+    expect(numbersIn(statefulSetState(live(3, 3, 0, 3, changed)).message)).toEqual([0, 3]);
+    expect(numbersIn(deploymentState(live(2, 3, 1, 3)).message)).toEqual([1, 2]);
   });
 });

@@ -1,6 +1,7 @@
 import type { V1DeploymentSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
-import { digest, now, otherDigest, pod } from '../../../../test/support/scope.ts';
+import { mentioning, numbersIn } from '../../../../test/support/messages.ts';
+import { digest, now, otherDigest, pod, revertsDrift } from '../../../../test/support/scope.ts';
 import { type Spec, scope, common, api, set, stored, up, once } from '../../../../test/support/some-workload.ts';
 import { type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
@@ -30,12 +31,14 @@ describe('a Deployment', () => {
   });
 
   it('is complete with every replica of the present template available, and that is learned', () => {
-    expect(api.look(scope({ objects: [stored(api, {}, up)] }))).toMatchObject({
+    const found = api.look(scope({ objects: [stored(api, {}, up)] }));
+    expect(found).toMatchObject({
       is: 'ready',
       settled: true,
       learned: { settled: { api: 'image:1' } },
-      message: 'Deployment/a-api: 1 of 1 replicas available',
+      message: mentioning('Deployment/a-api'),
     });
+    expect(numbersIn(found.message)).toEqual([1, 1]);
   });
 
   it.each([
@@ -68,8 +71,9 @@ describe('a Deployment', () => {
     expect(found).toMatchObject({
       is: 'progressing',
       settled: false,
-      due: { verb: 'apply', why: 'what is wanted has changed' },
+      due: { verb: 'apply' },
     });
+    expect(revertsDrift(found.due)).toBe(false);
   });
 
   it('tells of the Pod that cannot come up, or of what the controller says', () => {
@@ -78,7 +82,7 @@ describe('a Deployment', () => {
         {
           name: 'api',
           state: { waiting: { reason: 'CrashLoopBackOff' } },
-          lastState: { terminated: { exitCode: 1, message: 'boom' } },
+          lastState: { terminated: { exitCode: 42, message: 'boom' } },
         },
       ],
     });
@@ -86,13 +90,12 @@ describe('a Deployment', () => {
     expect(api.look(scope({ objects: [...objects, crash] }))).toMatchObject({
       reason: 'CrashLoopBackOff',
       by: { kind: 'Pod' },
-      message:
-        'Deployment/a-api: 0 of 1 replicas available; Pod/a-api-x: CrashLoopBackOff; it ended with exit code 1: boom',
+      message: mentioning('Deployment/a-api', 'Pod/a-api-x', 'CrashLoopBackOff', '42', 'boom'),
     });
     const conditions = [{ type: 'ReplicaFailure', status: 'True', reason: 'FailedCreate', message: 'exceeded quota' }];
     expect(api.look(scope({ objects: [stored(api, {}, { ...up, availableReplicas: 0, conditions })] }))).toMatchObject({
       reason: 'FailedCreate',
-      message: 'Deployment/a-api: 0 of 1 replicas available; exceeded quota',
+      message: mentioning('Deployment/a-api', 'exceeded quota'),
     });
   });
 
@@ -100,9 +103,8 @@ describe('a Deployment', () => {
     const evicted = pod('api', { phase: 'Failed', reason: 'Evicted' });
     const other = pod('api', { containerStatuses: [{ name: 'api', state: { waiting: { reason: 'ErrImagePull' } } }] });
     const status = { ...up, replicas: 2, unavailableReplicas: 1 };
-    expect(api.look(scope({ objects: [stored(api, {}, status), evicted, other] })).message).toBe(
-      'Deployment/a-api: 0 of 1 new replicas available; Pod/a-api-x: ErrImagePull',
-    );
+    const { reason, message } = api.look(scope({ objects: [stored(api, {}, status), evicted, other] }));
+    expect({ reason, counts: numbersIn(message) }).toEqual({ reason: 'ErrImagePull', counts: [0, 1] });
   });
 
   it.each([
@@ -125,11 +127,11 @@ describe('a Deployment', () => {
     expect(api.look(scope({ objects, ...once }))).toMatchObject({
       reason: 'Degraded',
       by: { kind: 'Pod', name: 'a-api-x' },
-      message: 'Deployment/a-api: 0 of 1 replicas available; Pod/a-api-x on Node/one is not ready',
+      message: mentioning('Deployment/a-api', 'Pod/a-api-x', 'Node/one'),
     });
     const refusals = { [silent.metadata.uid ?? '']: 'Readiness probe failed: the volume is nearly full' };
     expect(api.look(scope({ objects, refusals, ...once })).message).toContain(
-      'is not ready: Readiness probe failed: the volume is nearly full',
+      'Readiness probe failed: the volume is nearly full',
     );
   });
 
@@ -146,10 +148,9 @@ describe('a Deployment', () => {
   it('is brought back where somebody changed it, with both values in the reason', () => {
     const changed = stored(api, {}, up);
     (changed['spec'] as { replicas: number }).replicas = 7;
-    expect(api.look(scope({ objects: [changed] })).due).toMatchObject({
-      verb: 'apply',
-      why: 'spec.replicas was 7, wanted 1',
-    });
+    const { due } = api.look(scope({ objects: [changed] }));
+    expect(due).toMatchObject({ verb: 'apply', why: mentioning('spec.replicas', '7', '1') });
+    expect(revertsDrift(due)).toBe(true);
   });
 
   it('restarts its Pods for another configuration, and for no other digest key', () => {
@@ -207,8 +208,7 @@ describe('a Deployment', () => {
     expect(set.look(scope({ objects: [live], refusals }))).toMatchObject({
       reason: 'FailedCreate',
       stalled: true,
-      message:
-        'StatefulSet/a-api: 0 of 1 replicas ready; a Pod is not let in: pods "a-api-0" is forbidden: exceeded quota: small',
+      message: mentioning('StatefulSet/a-api', 'pods "a-api-0" is forbidden: exceeded quota: small'),
       unexplained,
     });
     // One that only starts is no riddle.
@@ -225,7 +225,7 @@ describe('a Deployment', () => {
     strange.metadata.ownerReferences = [{ apiVersion: 'x', kind: 'Helm', name: 'h', uid: 'other', controller: true }];
     const found = api.look(scope({ objects: [strange] }));
     expect(found).toMatchObject({ is: 'failed', stalled: true, reason: 'NameConflict' });
-    expect(found.message).toContain('belongs to Helm/h');
+    expect(found.message).toContain('Helm/h');
     expect(found.due).toBeUndefined();
   });
 });
@@ -247,7 +247,7 @@ describe('a Pod that does not end', () => {
   it('needs a person then, who is told the node and what to do', () => {
     const found = seen(-30_000);
     expect(found).toMatchObject({ stalled: true, reason: 'PodLingers', by: { kind: 'Pod', name: 'a-api-x' } });
-    expect(found.message).toContain('kubectl get node gone says how its node does');
+    expect(found.message).toContain('kubectl get node gone');
   });
 });
 
@@ -264,33 +264,35 @@ describe('a DaemonSet', () => {
   };
 
   it.each([
-    { what: 'one Pod on each node', status: everywhere, is: 'ready', says: '2 of 2 nodes ready' },
+    { what: 'one Pod on each node', status: everywhere, is: 'ready', counts: [2, 2] },
     {
       what: 'a node without',
       status: { ...everywhere, numberAvailable: 1 },
       is: 'progressing',
-      says: '1 of 2 nodes ready',
+      counts: [1, 2],
     },
     {
       what: 'a node that has the old one',
       status: { ...everywhere, updatedNumberScheduled: 1 },
       is: 'progressing',
-      says: '1 of 2 nodes ready',
+      counts: [1, 2],
     },
     {
       what: 'a change that is not seen yet',
       status: { ...everywhere, observedGeneration: 1 },
       is: 'progressing',
-      says: 'the change is not seen yet',
+      counts: [],
     },
     {
       what: 'no node that it may run on',
       status: { observedGeneration: 2 },
       is: 'ready',
-      says: 'no node that it may run on has the label openstack.k8s.io/network=ns.a',
+      counts: [],
+      data: ['openstack.k8s.io/network=ns.a'],
     },
-  ])('with $what is $is', ({ status, is, says }) => {
+  ])('with $what is $is', ({ status, is, counts, data = [] }) => {
     const found = daemons.look(scope({ objects: [stored(daemons, {}, status)] }));
-    expect(found).toMatchObject({ is, message: `DaemonSet/a-api: ${says}` });
+    expect(found).toMatchObject({ is, message: mentioning('DaemonSet/a-api', ...data) });
+    expect(numbersIn(found.message)).toEqual(counts);
   });
 });

@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { anAuthority, signedBy } from '../../../../test/support/certificates.ts';
 import { conditionOf, isReady, testCloud, type TestCloud } from '../../../../test/support/cloud.ts';
 import { install } from '../../../../test/support/install.ts';
+import { mentioning } from '../../../../test/support/messages.ts';
 import type { Authority } from '../../../effects/certificate.ts';
 import { Builtin, Certificate } from '../../../kube/object.ts';
 import type { Secured } from '../spec.ts';
@@ -88,12 +89,14 @@ async function until(holds: () => boolean): Promise<void> {
   expect(await cloud.clock.until(holds, 3_600_000), ready()?.message).toBe(true);
 }
 
-async function says(text: string): Promise<void> {
-  const said = () => conditionOf(api('Keystone'), 'Ready')?.message ?? '';
-  await cloud.clock.until(() => said().includes(text), 600_000);
+/** Waits until Keystone's Ready condition has this reason and mentions `data`, and checks that it stays so. */
+async function reports(reason: string, ...data: readonly string[]): Promise<void> {
+  const condition = () => conditionOf(api('Keystone'), 'Ready');
+  const isReported = () => condition()?.reason === reason && data.every((item) => condition()?.message.includes(item));
+  await cloud.clock.until(isReported, 600_000);
   // It stays so, and whatever would follow from it has had its time.
   await cloud.clock.advance(60_000);
-  expect(said()).toContain(text);
+  expect(condition()).toMatchObject({ reason, message: mentioning(...data) });
 }
 
 async function write(name: string, texts: Readonly<Record<string, string>>): Promise<void> {
@@ -146,14 +149,14 @@ describe('The authority of a Secret', () => {
     await secure({ caSecretName: 'mine' });
     await settled('Required');
     const before = pods();
-    for (const [texts, why] of [
-      [{ 'tls.crt': 'soon' }, "the key 'tls.crt' holds no certificates in PEM"],
-      [{ ...pair(good), 'tls.key': anAuthority().key }, "the key 'tls.key' does not hold the private key"],
-      [signedBy(good, ['example.org']), "'CN=member' is no authority"],
-      [pair(anAuthority(Date.parse('2020-02-03'))), "the authority 'CN=authority' has ended at 2020-02-03T00:00:00Z"],
+    for (const [texts, reason, ...data] of [
+      [{ 'tls.crt': 'soon' }, 'CertificateInvalid', 'tls.crt', 'PEM'],
+      [{ ...pair(good), 'tls.key': anAuthority().key }, 'CertificateInvalid', 'tls.key'],
+      [signedBy(good, ['example.org']), 'CertificateInvalid', 'CN=member', 'CA:TRUE'],
+      [pair(anAuthority(Date.parse('2020-02-03'))), 'CertificateExpired', 'CN=authority', '2020-02-03T00:00:00Z'],
     ] as const) {
       await write('mine', texts);
-      await says(`Secret/mine, named in spec.tls.caSecretName: ${why}`);
+      await reports(reason, 'Secret/mine', 'spec.tls.caSecretName', ...data);
       expect(conditionOf(api('Keystone'), 'Available')?.status).toBe('True');
     }
     await write('mine', pair(good));
@@ -198,14 +201,14 @@ describe('An issuer of cert-manager', () => {
     await settled('Required');
     const before = pods();
     await secure({ issuerRef });
-    await says('the cluster does not know Certificate of cert-manager.io/v1');
+    await reports('KindMissing', 'Certificate', 'cert-manager.io/v1');
     await install(cloud, Certificate);
-    await says('Certificate/c-keystone-issued-tls waits for ClusterIssuer/site to sign it');
+    await reports('CertificatePending', 'Certificate/c-keystone-issued-tls', 'ClusterIssuer/site');
     const [first, second] = [anAuthority(), anAuthority()];
     await issue(first, () => signedBy(first, ['example.org']));
-    await says('it is for example.org, and not for c-keystone-api.default.svc');
+    await reports('CertificateInvalid', 'example.org', 'c-keystone-api.default.svc');
     await issue(first, (texts) => ({ ...texts, 'ca.crt': '' }));
-    await says("it is signed by 'CN=authority', who is not in the key 'ca.crt'; write in tls.caSecretName");
+    await reports('CertificateInvalid', 'CN=authority', 'ca.crt', 'tls.caSecretName');
     expect(pods()).toEqual(before);
 
     await write('root', { 'ca.crt': first.certificate });
@@ -216,7 +219,7 @@ describe('An issuer of cert-manager', () => {
     const old = pods().map(({ metadata }) => metadata.uid);
     // Of the same name, and with another key.
     await issue(second, (texts) => ({ ...texts, 'ca.crt': '' }));
-    await says("who is not in the key 'ca.crt' of Secret/root");
+    await reports('CertificateInvalid', 'ca.crt', 'Secret/root');
     expect(pods().map(({ metadata }) => metadata.uid)).toEqual(old);
 
     await issue(first);
