@@ -1,6 +1,6 @@
 /**
  * `node bench/node.ts`: a whole cloud on the real node, from `kubectl apply` until it is Ready. Needs root, and takes the node
- * for itself. `--of` the tree of another version; `--release 2025.1`, which every version runs. Printed, never asserted.
+ * for itself. `--of` the tree of another version; `--release` the OpenStack release. Printed, never asserted.
  */
 import { parseArgs } from 'node:util';
 import { condition, installOperator, makeNamespace } from '../test/e2e/support/cloud.ts';
@@ -26,8 +26,7 @@ try {
     spec: { release: values.release, ovnNetwork: {}, nova: { virtType: 'fake' } },
   };
   const begun = Date.now();
-  // A version with one release has no field for it.
-  await kubectl(['apply', '--validate=false', '-f', '-'], JSON.stringify(manifest));
+  await kubectl(['apply', '-f', '-'], JSON.stringify(manifest));
   await condition(cloud, controlPlane, 'Ready', 600);
   console.log(`the whole cloud is Ready after ${((Date.now() - begun) / 1000).toFixed(1)} s`);
   console.log(await timeTable(begun));

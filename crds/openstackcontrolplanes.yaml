@@ -960,12 +960,12 @@ spec:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: write the key of a label, such as disk or example.com/disk
                     northboundDBReplicas:
-                      description: "Members of this database; 0 stops it and keeps its data. Default: 1; with availability HA 3, and 1 only beside enableRaftClustering: true."
+                      description: Number of database members. 0 stops the database and keeps its data. Defaults to 1, or to 3 with availability HA.
                       type: integer
                       minimum: 0
                       maximum: 5
                     southboundDBReplicas:
-                      description: "Members of this database; 0 stops it and keeps its data. Default: 1; with availability HA 3, and 1 only beside enableRaftClustering: true."
+                      description: Number of database members. 0 stops the database and keeps its data. Defaults to 1, or to 3 with availability HA.
                       type: integer
                       minimum: 0
                       maximum: 5

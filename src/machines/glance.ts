@@ -18,11 +18,9 @@ import { authtokenSection, missingIdentity, servicePassword } from './parts/open
 import { cacheSection, commonSections, databaseSection, osloConfig } from './parts/openstack/oslo.ts';
 import { catalogStep, cleanUpFor, databaseStep, onSchema, schemaStep } from './parts/openstack/steps.ts';
 import { ingressPolicy } from './parts/pods/network-policy.ts';
-import { directPod, httpProbes, imageFor, type Mount } from './parts/pods/pod-spec.ts';
+import { directPod, imageFor, type Mount } from './parts/pods/pod-spec.ts';
 import { bin, configMounts } from './parts/pods/program.ts';
-import { asksDatabase, readyPath, readyScript } from './parts/pods/ready.ts';
 import { service } from './parts/pods/service.ts';
-import { has } from './parts/pods/template.ts';
 import { uwsgiFiles, uwsgiProgram } from './parts/pods/uwsgi.ts';
 import { deployment } from './parts/pods/workload.ts';
 import { databaseRules, serviceFields, serviceUses, storage, storageRules, text } from './parts/spec.ts';
@@ -124,14 +122,9 @@ export const glance = defineKind(
               image,
               // Two Pods cannot have the volume at once.
               strategy: 'Recreate',
-              config: (scope) =>
-                has(scope, 'has Glance under uwsgi')
-                  ? sourceOf(scope, files, 'glance-api.conf', 'uwsgi.ini')
-                  : sourceOf(scope, files, 'glance-api.conf'),
+              config: (scope) => sourceOf(scope, files, 'glance-api.conf', 'uwsgi.ini'),
               pod: (scope) => {
-                const server = has(scope, 'has Glance under uwsgi')
-                  ? uwsgiProgram(scope, { directory: '/etc/glance', port, answers: { up: '/healthcheck' } })
-                  : underEventlet(scope);
+                const server = uwsgiProgram(scope, { directory: '/etc/glance', port, answers: { up: '/healthcheck' } });
                 return directPod(scope, {
                   name: 'glance',
                   image: image(scope),
@@ -168,60 +161,15 @@ function mounts(scope: Scope<Spec>): Mount[] {
   return configMounts(scope, { [conf]: 'glance-api.conf' });
 }
 
-/** The program that releases up to 2026.1 have: for Pods from before, which are not restarted because there is another way. */
-function underEventlet(scope: Scope<Spec>) {
-  const probes = httpProbes(port, '/healthcheck');
-  const asking = asks(scope);
-  return {
-    command: [bin('glance-api'), '--config-file', conf],
-    ports: { api: port },
-    ...(asking ? { env: { OS_PASTE_DEPLOY__CONFIG_FILE: `${beside}/paste.ini`, PYTHONPATH: beside } } : {}),
-    mounts: asking ? besideFiles.map((file) => besideMount(scope, file)) : [],
-    ...probes,
-    ...(asking ? asksDatabase(probes) : {}),
-  };
-}
-
-/** What is served beside the application: whether the database answers. */
-const beside = '/etc/ready';
-const besideFiles = ['ready.py', 'paste.ini'] as const;
-
-function besideMount(scope: Scope<Spec>, file: string): Mount {
-  return { at: `${beside}/${file}`, secret: childName(scope, 'config'), file };
-}
-
-/** Not where a running cloud has set by what Glance is put together, which is refused today: that stays as it is. */
-function asks(scope: Scope<Spec>): boolean {
-  const isSet = scope.cr.spec.extraConfig.some(({ section }) => section === 'paste_deploy');
-  return has(scope, 'asks the database under eventlet') && !isSet;
-}
-
-/** Named by the environment, which oslo.config reads before any file: Pods from before have no such file. */
-const paste = `[composite:glance-api-keystone]
-paste.composite_factory = glance.api:root_app_factory
-/ = config:/etc/glance/glance-api-paste.ini#glance-api-keystone
-${readyPath} = ready
-
-[app:ready]
-paste.app_factory = ready:made
-`;
-
-const made = `
-
-def made(global_conf, **_):
-    return application
-`;
-
 function files(scope: Scope<Spec>): Files {
   const database = databaseOf(scope);
   return {
     'glance-api.conf': osloConfig('glance-api.conf', scope.cr.spec.extraConfig, {
       DEFAULT: {
         use_stderr: true,
-        ...(has(scope, 'has Glance under uwsgi') ? {} : { bind_host: '0.0.0.0', bind_port: port, workers: 2 }),
         enabled_backends: 'file:file',
         // By its default users have Glance fetch any URL, from where it stands: inside the cluster.
-        ...(has(scope, 'fetches no images') ? { enabled_import_methods: '[glance-direct]' } : {}),
+        enabled_import_methods: '[glance-direct]',
       },
       glance_store: { default_backend: 'file' },
       file: { filesystem_store_datadir: '/var/lib/glance/images' },
@@ -229,15 +177,13 @@ function files(scope: Scope<Spec>): Files {
       os_glance_staging_store: { filesystem_store_datadir: '/var/lib/glance/staging' },
       paste_deploy: { flavor: 'keystone' },
       // Under uwsgi it does not find out by itself, and its tasks begin programs of Python.
-      ...(has(scope, 'has Glance under uwsgi') ? { wsgi: { python_interpreter: bin('python3') } } : {}),
+      wsgi: { python_interpreter: bin('python3') },
       database: databaseSection(database),
       cache: cacheSection(scope),
       keystone_authtoken: authtokenSection(scope, entry.name, entry.type),
       ...commonSections,
     }),
     ...uwsgiFiles(scope, { module: 'glance.wsgi.api:application', port, conf, transfers: true }),
-    'ready.py': [readyScript(scope, { conf }) + made],
-    'paste.ini': [paste],
     ...catalogFiles(scope, entry),
     ...databaseFiles(database),
   };

@@ -20,19 +20,11 @@ import {
   memberMounts,
   servedBy,
 } from './parts/data/galera.ts';
-import {
-  certificateFiles,
-  hasCertificate,
-  serverCertificate,
-  speakingTLS,
-  tlsField,
-  tlsStatus,
-} from './parts/data/encryption.ts';
+import { certificateFiles, serverCertificate, speakingTLS, tlsField, tlsStatus } from './parts/data/encryption.ts';
 import { claimToWaitFor, volumeOf } from './parts/data/volume.ts';
 import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { apart, directPod, imageFor } from './parts/pods/pod-spec.ts';
 import { service } from './parts/pods/service.ts';
-import { has } from './parts/pods/template.ts';
 import { statefulSet } from './parts/pods/stateful-set.ts';
 import { oneOrSeveral } from './parts/several.ts';
 import {
@@ -162,7 +154,7 @@ export const mariadb = defineKind(
                     ],
                     startup: { exec: { command: query }, periodSeconds: 1, failureThreshold: 300, timeoutSeconds: 5 },
                     readiness: {
-                      exec: { command: has(scope, 'tells what is full') ? isWell : query },
+                      exec: { command: isWell },
                       periodSeconds: 5,
                       timeoutSeconds: 5,
                     },
@@ -231,7 +223,6 @@ function files(scope: Scope<Spec>): Files {
       "';\n",
     ] as const;
   const galera = isCluster(scope.cr.spec) ? galeraOptions(root) : undefined;
-  const isUpgrading = has(scope, 'upgrades its tables');
   return {
     'my.cnf': ini({
       ...galera,
@@ -249,7 +240,8 @@ function files(scope: Scope<Spec>): Files {
         log_bin_trust_function_creators: 1,
         // From 11.6 on the server otherwise fails concurrent updates that OpenStack does not repeat.
         'loose-innodb_snapshot_isolation': 'OFF',
-        ...(hasCertificate(scope) ? { ssl_cert: '/etc/mariadb/tls.crt', ssl_key: '/etc/mariadb/tls.key' } : {}),
+        ssl_cert: '/etc/mariadb/tls.crt',
+        ssl_key: '/etc/mariadb/tls.key',
         ...galera?.['mariadbd'],
       },
     }),
@@ -266,10 +258,8 @@ function files(scope: Scope<Spec>): Files {
       'FLUSH PRIVILEGES;\n',
     ],
     ...certificateFiles(scope),
-    ...(isUpgrading ? { 'upgrade.sh': [upgradeScript] } : {}),
-    ...(galera === undefined
-      ? { 'start.sh': [startScript + (isUpgrading ? upgradeBeside : '') + begin] }
-      : memberFiles),
+    'upgrade.sh': [upgradeScript],
+    ...(galera === undefined ? { 'start.sh': [startScript + upgradeBeside + begin] } : memberFiles),
   };
 }
 

@@ -86,7 +86,7 @@ ovs-appctl() {
       cat <<<"$said";;
   esac
 }
-${raftMember(database, true).command.at(-1)}`;
+${raftMember(database).command.at(-1)}`;
 
 const broker = `connect() { [[ $1 = *127.0.0.1* ]] || is "$1" member; }
 rabbitmq-queues() { [ $2 != grow ] || did 'take queues'; }

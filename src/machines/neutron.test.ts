@@ -82,6 +82,10 @@ describe('Neutron', () => {
         secret('a-db-password', 'password'),
         secret('a-service-password', 'password', 'cache-key'),
         secret('a-metadata-secret', 'secret'),
+        live(Builtin.Secret, 'mariadb-transport', {
+          metadata: { annotations: marksOf(Builtin.Secret, 'mariadb-transport', 'OVNNetwork/mariadb') },
+          digests: { 'tls.key': digest('key'), 'tls.crt': digest('certificate'), 'ca.crt': digest('ca') },
+        }),
         live(Builtin.Secret, 'mariadb-credentials', {
           metadata: { annotations: marksOf(Builtin.Secret, 'mariadb-credentials', 'RabbitMQ/mariadb') },
           digests: { username: digest('username'), password: digest('password') },
@@ -90,8 +94,8 @@ describe('Neutron', () => {
       peers: {
         identity: mariadbSaying({}),
         network: mariadbSaying({
-          northboundDBAddresses: 'tcp:10.0.0.6:6641',
-          southboundDBAddresses: 'tcp:10.0.0.7:6642',
+          northboundDBAddresses: 'ssl:10.0.0.6:6641',
+          southboundDBAddresses: 'ssl:10.0.0.7:6642',
         }),
       },
     });
@@ -99,7 +103,7 @@ describe('Neutron', () => {
     if (due?.verb !== 'create') throw new Error('the configuration is not written');
     const [, ovn = ''] = /^\[ovn\]\n([^[]*)/m.exec(fill(due.files?.['ml2_conf.ini'] ?? [], () => '')) ?? [];
     expect(ovn.trim().split('\n')).toEqual(
-      expect.arrayContaining(['ovn_nb_connection = tcp:10.0.0.6:6641', 'ovn_sb_connection = tcp:10.0.0.7:6642']),
+      expect.arrayContaining(['ovn_nb_connection = ssl:10.0.0.6:6641', 'ovn_sb_connection = ssl:10.0.0.7:6642']),
     );
   });
 });

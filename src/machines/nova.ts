@@ -35,7 +35,6 @@ import { directPod, siblingImage, type Mount, type Program } from './parts/pods/
 import { podsOf } from './parts/pods/pods.ts';
 import { bin, collectingSeldom, configMounts, connectedProbes } from './parts/pods/program.ts';
 import { service } from './parts/pods/service.ts';
-import { has } from './parts/pods/template.ts';
 import { uwsgiProgram } from './parts/pods/uwsgi.ts';
 import { statefulSet } from './parts/pods/stateful-set.ts';
 import { deployment } from './parts/pods/workload.ts';
@@ -331,19 +330,18 @@ function control(
 /** A program that is called by RPC. */
 function listening(scope: Scope<Spec>, id: string, own: readonly Mount[], variables: Program['env'] = {}) {
   const cleared = clearing(scope, 'nova');
-  const env = { ...variables, ...cleared?.env };
   return {
     command: [bin(`nova-${id}`), '--config-file', conf],
-    ...(Object.keys(env).length === 0 ? {} : { env }),
+    env: { ...variables, ...cleared.env },
     ...connectedProbes(...messagingPorts(scope)),
-    mounts: [...own, ...(cleared?.mounts ?? [])],
+    mounts: [...own, ...cleared.mounts],
   };
 }
 
 function daemon(id: 'conductor' | 'scheduler'): Child<Spec> {
   return control(id, (scope) => {
     // By the name of its Pod, each rollout would leave one more in Nova's list of services that is down for ever.
-    const env = has(scope, 'named for the workload') ? { OS_DEFAULT__HOST: childName(scope, id) } : {};
+    const env = { OS_DEFAULT__HOST: childName(scope, id) };
     return { ...listening(scope, id, mounts(scope), env), requests: { memory: '256Mi' } };
   });
 }

@@ -3,7 +3,6 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { live, marksOf, scopeWith } from '../../test/support/scope.ts';
 import { Shell } from '../../test/support/shell.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
-import { Annotation } from './engine/annotations.ts';
 import { ovnNetwork } from './ovnnetwork.ts';
 
 /** A Service of the OVNNetwork `a`, or of one that was called so before. */
@@ -17,7 +16,6 @@ const addresses = [addressed('a-nb-db-0', '10.96.0.6'), addressed('a-sb-db-0', '
 function specOf(
   id: string,
   objects: readonly KubeObject[] = [],
-  annotations: Record<string, string> = {},
 ): V1ServiceSpec & { readonly template?: V1PodTemplateSpec } {
   const child = ovnNetwork.children.find((each) => each.id === id);
   const spec = ovnNetwork.declaration.spec.parse({});
@@ -25,7 +23,7 @@ function specOf(
     const marks = marksOf(Builtin.PersistentVolumeClaim, `data-a-${db}-0`, 'OVNNetwork/a');
     return live(Builtin.PersistentVolumeClaim, `data-a-${db}-0`, { metadata: { annotations: marks } });
   });
-  const given = { kind: 'OVNNetwork', spec, objects: [...objects, ...claims], annotations };
+  const given = { kind: 'OVNNetwork', spec, objects: [...objects, ...claims] };
   const due = child?.look(scopeWith<unknown>(given)).due;
   if (due?.verb !== 'create') throw new Error(`${id} is not made`);
   return due.object['spec'] as ReturnType<typeof specOf>;
@@ -73,17 +71,6 @@ describe('northd', () => {
     expect(containerOf('northd', addresses).command).toEqual(
       expect.arrayContaining(['--ovnnb-db=ssl:10.96.0.6:6641', '--ovnsb-db=ssl:[fd00::7]:6642']),
     );
-  });
-
-  it('shows no certificate to databases of an older version, until all that is new is asked for', () => {
-    const command = ['sh', '-ec', 'exec ovsdb-server --remote=ptcp:6641:0.0.0.0'];
-    const spec = { template: { spec: { containers: [{ name: 'ovsdb', command }] } } };
-    const before = [...addresses, live(Builtin.StatefulSet, 'a-nb-db', { spec })];
-    const commandWith = (annotations: Record<string, string>) =>
-      specOf('northd', before, annotations).template?.spec?.containers[0]?.command?.join(' ');
-    expect(commandWith({})).toContain('--ovnnb-db=tcp:');
-    expect(commandWith({})).not.toContain('--certificate');
-    expect(commandWith({ [Annotation.renew]: 'true' })).toMatch(/--ovnnb-db=ssl:.* --certificate=/);
   });
 
   it('is not sent to the address of a Service that was there before: the cache may show one for a while', () => {

@@ -1,20 +1,17 @@
 import { z } from 'zod';
 import { Builtin } from '../kube/object.ts';
-import { Annotation } from './engine/annotations.ts';
 import type { Child } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { childName, type Scope } from './engine/scope.ts';
 import type { Unknown } from './parts/applied.ts';
 import { copiesOf } from './parts/data/copies.ts';
 import { leaving, ovnCredentials, raftMember, raftMounts, raftParts, shown, type Database } from './parts/data/raft.ts';
-import { hasSpokenTLS, speakingTLS } from './parts/data/encryption.ts';
 import { transportSecret } from './parts/data/transport.ts';
 import { volumeOf } from './parts/data/volume.ts';
 import { counted } from './parts/nodes/counted.ts';
 import { nodesStep } from './parts/nodes/node-part.ts';
 import { ovnNodeParts } from './parts/nodes/ovn-node.ts';
 import { ingressPolicy } from './parts/pods/network-policy.ts';
-import { besides } from './parts/optional.ts';
 import { budget } from './parts/pods/budget.ts';
 import { apart, directPod, little, siblingImage, siblingRules } from './parts/pods/pod-spec.ts';
 import { service } from './parts/pods/service.ts';
@@ -102,7 +99,6 @@ const south: Side = {
 const onNodes = ovnNodeParts<Spec>({
   base: north.image,
   southbound: (scope) => addressOf(scope, south),
-  isEncrypted,
   unless: (scope) => unaddressed(scope, south),
 });
 
@@ -173,7 +169,7 @@ export const ovnNetwork = defineKind(
         about: 'Both databases listen, and northd is active.',
         apply: [
           ingressPolicy<Spec>(),
-          besides(transportSecret<Spec>(() => true)),
+          transportSecret<Spec>(() => true),
           ...databaseServer(north),
           ...databaseServer(south),
           budget<Spec>({ of: 'northd', replicas: (cr) => cr.northdReplicas }),
@@ -194,14 +190,10 @@ export const ovnNetwork = defineKind(
                   '--unixctl=/run/ovn/ovn-northd.ctl',
                   `--ovnnb-db=${addressOf(scope, north) ?? ''}`,
                   `--ovnsb-db=${addressOf(scope, south) ?? ''}`,
-                  ...(isEncrypted(scope) ? shown() : []),
+                  ...shown(),
                 ],
                 env: { OVS_RUNDIR: '/run/ovn' },
-                mounts: [
-                  { at: '/run/ovn', empty: true },
-                  { at: '/tmp', empty: true },
-                  ...(isEncrypted(scope) ? [ovnCredentials(scope)] : []),
-                ],
+                mounts: [{ at: '/run/ovn', empty: true }, { at: '/tmp', empty: true }, ovnCredentials(scope)],
                 startup: {
                   exec: { command: northdIsWell },
                   periodSeconds: 1,
@@ -225,8 +217,8 @@ export const ovnNetwork = defineKind(
     },
     conditions: (scope) => [chassisAvailable(scope)],
     status: (scope) => ({
-      northboundDBEndpoint: `${schemeOf(scope)}:${childName(scope, north.id)}.${scope.namespace}.svc:${north.port}`,
-      southboundDBEndpoint: `${schemeOf(scope)}:${childName(scope, south.id)}.${scope.namespace}.svc:${south.port}`,
+      northboundDBEndpoint: `ssl:${childName(scope, north.id)}.${scope.namespace}.svc:${north.port}`,
+      southboundDBEndpoint: `ssl:${childName(scope, south.id)}.${scope.namespace}.svc:${south.port}`,
       ...known('northboundDBAddresses', addressOf(scope, north)),
       ...known('southboundDBAddresses', addressOf(scope, south)),
       // Neutron puts its networks back where it is another than the one it knew.
@@ -260,49 +252,43 @@ function databaseServer(side: Side): Child<Spec>[] {
   return [
     service<Spec>({ id: `${id}-service`, suffix: id, to: id, ports: { ovsdb: port }, headless: true }),
     memberServices(side),
-    speakingTLS(
-      statefulSet<Spec>({
-        id,
-        service: (scope) => childName(scope, id),
-        replicas: side.replicas,
-        areMembers: isCluster,
-        leaving,
-        image,
-        storage: (cr) => cr.dbStorage,
-        pod: (scope) => {
-          const encrypted = isEncrypted(scope);
-          return {
-            ...(isCluster(scope.cr.spec) ? apart(scope, id, scope.cr.spec.spread) : {}),
-            ...directPod(scope, {
-              name: 'ovsdb',
-              image: image(scope),
-              user,
-              command: ['sh', '-ec', startScript(side, encrypted)],
-              env: { OVS_RUNDIR: '/run/ovn' },
-              ports: { ovsdb: port },
-              mounts: [
-                { at: '/var/lib/openvswitch', volume: 'data' },
-                { at: '/run/ovn', empty: true },
-                { at: '/tmp', empty: true },
-                ...(isCluster(scope.cr.spec) ? raftMounts(scope, side) : encrypted ? [ovnCredentials(scope)] : []),
-              ],
-              startup: { ...answers(port, encrypted), periodSeconds: 1, failureThreshold: 300 },
-              readiness: { ...answers(port, encrypted), periodSeconds: 10 },
-              liveness: {
-                exec: { command: ['ovs-appctl', '-t', ctl, 'version'] },
-                periodSeconds: 30,
-                failureThreshold: 3,
-                timeoutSeconds: 10,
-              },
-              requests: little,
-              placement: scope.cr.spec,
-              ...(isCluster(scope.cr.spec) ? raftMember(side, encrypted) : {}),
-            }),
-          };
-        },
+    statefulSet<Spec>({
+      id,
+      service: (scope) => childName(scope, id),
+      replicas: side.replicas,
+      areMembers: isCluster,
+      leaving,
+      image,
+      storage: (cr) => cr.dbStorage,
+      pod: (scope) => ({
+        ...(isCluster(scope.cr.spec) ? apart(scope, id, scope.cr.spec.spread) : {}),
+        ...directPod(scope, {
+          name: 'ovsdb',
+          image: image(scope),
+          user,
+          command: ['sh', '-ec', startScript(side)],
+          env: { OVS_RUNDIR: '/run/ovn' },
+          ports: { ovsdb: port },
+          mounts: [
+            { at: '/var/lib/openvswitch', volume: 'data' },
+            { at: '/run/ovn', empty: true },
+            { at: '/tmp', empty: true },
+            ...(isCluster(scope.cr.spec) ? raftMounts(scope, side) : [ovnCredentials(scope)]),
+          ],
+          startup: { ...answers(port), periodSeconds: 1, failureThreshold: 300 },
+          readiness: { ...answers(port), periodSeconds: 10 },
+          liveness: {
+            exec: { command: ['ovs-appctl', '-t', ctl, 'version'] },
+            periodSeconds: 30,
+            failureThreshold: 3,
+            timeoutSeconds: 10,
+          },
+          requests: little,
+          placement: scope.cr.spec,
+          ...(isCluster(scope.cr.spec) ? raftMember(side) : {}),
+        }),
       }),
-      isEncrypted,
-    ),
+    }),
     oneOrSeveral(volumeOf<Spec>(volume), copiesOf<Spec>({ ...volume, madeAgain: true }), isCluster),
     ...raftParts(side, isCluster),
   ];
@@ -322,30 +308,14 @@ function memberServices({ id, port, replicas }: Side): Child<Spec> {
 }
 
 /** Where clients listen, which is what it is there for: not the socket on the Pod. */
-function answers(port: number, encrypted: boolean) {
-  const asked = encrypted ? [...shown(), 'list-dbs', `ssl:127.0.0.1:${port}`] : ['list-dbs', `tcp:127.0.0.1:${port}`];
+function answers(port: number) {
+  const asked = [...shown(), 'list-dbs', `ssl:127.0.0.1:${port}`];
   return { exec: { command: ['ovsdb-client', '--timeout=3', ...asked] }, timeoutSeconds: 5 };
 }
 
-/**
- * Whoever speaks to these databases shows a certificate, without which he would rule the cloud. Those that were begun by a
- * version that knew none go on without: all who use them would be shut out. To ask for all that is new is to ask for it.
- */
-function isEncrypted(scope: Scope<Spec>): boolean {
-  const ref = { namespace: scope.namespace, name: childName(scope, north.id) };
-  const live = scope.lookup.get(Builtin.StatefulSet, ref);
-  if (scope.cr.metadata.annotations?.[Annotation.renew] === 'true') return true;
-  if (live === undefined) return scope.record.settled[north.id] === undefined || hasSpokenTLS(scope);
-  return JSON.stringify(live['spec']).includes('--remote=pssl:');
-}
-
-function schemeOf(scope: Scope<Spec>): 'ssl' | 'tcp' {
-  return isEncrypted(scope) ? 'ssl' : 'tcp';
-}
-
 /** The file appears whole or not at all, and is brought to the schema of the image. */
-function startScript({ file, port, schema }: Side, encrypted: boolean): string {
-  const remote = encrypted ? [`pssl:${port}:0.0.0.0`, ...shown()].join(' ') : `ptcp:${port}:0.0.0.0`;
+function startScript({ file, port, schema }: Side): string {
+  const remote = [`pssl:${port}:0.0.0.0`, ...shown()].join(' ');
   const db = `/var/lib/openvswitch/${file}.db`;
   return `if [ ! -f ${db} ]; then
   rm -f ${db}.new; ovsdb-tool create ${db}.new ${schema}; mv ${db}.new ${db}
@@ -370,7 +340,7 @@ function addressOf(scope: Scope<Spec>, { id, port, replicas }: Side): string | u
     const isOurs = live?.metadata.ownerReferences?.some(({ uid }) => uid === scope.cr.metadata.uid);
     const ip = (live?.['spec'] as { clusterIP?: string } | undefined)?.clusterIP;
     if (isOurs !== true || ip === undefined || ip === '') return undefined;
-    return `${schemeOf(scope)}:${ip.includes(':') ? `[${ip}]` : ip}:${port}`;
+    return `ssl:${ip.includes(':') ? `[${ip}]` : ip}:${port}`;
   });
   return found.includes(undefined) ? undefined : found.join(',');
 }

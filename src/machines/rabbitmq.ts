@@ -20,20 +20,12 @@ import { neverOlder } from './parts/data/never-older.ts';
 import { roomAt } from './parts/data/room.ts';
 import { generated, password } from './parts/data/secret.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
-import {
-  certificateFiles,
-  hasCertificate,
-  serverCertificate,
-  speakingTLS,
-  tlsField,
-  tlsStatus,
-} from './parts/data/encryption.ts';
+import { certificateFiles, serverCertificate, speakingTLS, tlsField, tlsStatus } from './parts/data/encryption.ts';
 import { volumeOf, volumesOf } from './parts/data/volume.ts';
 import { credentialsOf, amqpPort, amqpsPort, managementPort } from './parts/openstack/messaging.ts';
 import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { apart, directPod, imageFor, type Program } from './parts/pods/pod-spec.ts';
 import { service } from './parts/pods/service.ts';
-import { has } from './parts/pods/template.ts';
 import { statefulSet } from './parts/pods/stateful-set.ts';
 import { oneOrSeveral } from './parts/several.ts';
 import {
@@ -172,9 +164,7 @@ export const rabbitmq = defineKind(
                     ],
                     // It listens once all else of it is up, and says nothing of connections without a word.
                     startup: { ...listens, periodSeconds: 1, failureThreshold: 300 },
-                    readiness: has(scope, 'tells what is full')
-                      ? takesMessages(scope.cr.spec)
-                      : { ...listens, periodSeconds: 5 },
+                    readiness: takesMessages(scope.cr.spec),
                     // This starts an Erlang of its own, which takes long where processors are scarce; so it is asked seldom.
                     liveness: {
                       exec: { command: ['rabbitmq-diagnostics', '--quiet', 'ping'] },
@@ -273,8 +263,8 @@ function files(scope: Scope<Spec>): Files {
         'log.console = true',
         'log.file = false',
         watermark(scope.cr.spec),
-        ...(hasCertificate(scope) ? encrypted : []),
-        ...(hasCertificate(scope) && hasLeastPrivilege(scope.cr.spec) ? managed : []),
+        ...encrypted,
+        ...(hasLeastPrivilege(scope.cr.spec) ? managed : []),
         '',
       ].join('\n'),
     ],

@@ -13,8 +13,8 @@ const secret = (name: string, of: string | undefined, ...keys: string[]) =>
     digests: Object.fromEntries(keys.map((key) => [key, digest(key)])),
   });
 
-/** A configuration file as it is written, or as the digest of Pods stands for it that have gained so much. */
-function fileOf(kind: Kind, name: string, spec: object = {}, gained?: number): string {
+/** Renders one configuration file of a kind. */
+function fileOf(kind: Kind, name: string, spec: object = {}): string {
   const objects = [
     secret('a-db-password', undefined, 'password'),
     secret('a-service-password', undefined, 'password', 'cache-key'),
@@ -25,7 +25,7 @@ function fileOf(kind: Kind, name: string, spec: object = {}, gained?: number): s
   const peers = { identity: mariadbSaying({}) };
   const scope = scopeWith<unknown>({ kind: kind.type.kind, spec: parsed, objects, peers });
   const found = kind.children.find(({ id }) => id === 'config');
-  const look = found?.look({ ...scope, ...(gained === undefined ? {} : { gained }) });
+  const look = found?.look(scope);
   if (look?.due?.verb !== 'create') throw new Error(`the configuration is not written: ${look?.message}`);
   return fill(look.due.files?.[name] ?? [], () => 'pw');
 }
@@ -50,9 +50,4 @@ it('users have Glance fetch no URL from inside the cluster, unless extraConfig l
   expect(fileOf(glance, 'glance-api.conf')).toContain('\nenabled_import_methods = [glance-direct]\n');
   const extraConfig = [{ ...option, value: '[web-download]' }];
   expect(fileOf(glance, 'glance-api.conf', { extraConfig })).toContain('\nenabled_import_methods = [web-download]\n');
-});
-
-it('Pods of before stand for the text of before, and are not restarted for this', () => {
-  expect(fileOf(nova, compute.file, compute.spec, 4)).not.toMatch(/endpoint_override|endpoint_template/);
-  expect(fileOf(glance, 'glance-api.conf', {}, 4)).not.toContain('enabled_import_methods');
 });

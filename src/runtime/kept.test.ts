@@ -6,7 +6,7 @@ import { Annotation, keptByOthers } from '../machines/engine/annotations.ts';
 
 const kinds = [Builtin.Secret, Builtin.PersistentVolumeClaim, Builtin.Service, Builtin.Deployment, Builtin.ConfigMap];
 
-it('what has no owner is kept from GitOps tools, also what an older version made, and no Pod starts for it', async () => {
+it('restores the GitOps prune protection on objects without an owner, and restarts no Pod', async () => {
   const up = await cloudWith();
   const { cloud } = up;
   const ownerless = () =>

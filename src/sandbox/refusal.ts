@@ -53,9 +53,9 @@ export function invalid(type: ResourceType, name: string, field: string, message
   return invalidFor(type, name, [{ field, message }]);
 }
 
-/** Several fields are wrong. */
-export function invalidFor(type: ResourceType, name: string, causes: readonly Cause[]): Refusal {
-  const said = causes.map(({ field, message }) => `${field}: ${message}`);
+/** Several fields are invalid. The details list all `causes`, and the message lists those in `inMessage`. */
+export function invalidFor(type: ResourceType, name: string, causes: readonly Cause[], inMessage = causes): Refusal {
+  const said = inMessage.map(({ field, message }) => `${field}: ${message}`);
   const all = said.length === 1 ? said[0] : `[${said.join(', ')}]`;
   const what = type.group === '' ? type.kind : `${type.kind}.${type.group}`;
   const named = causes.map((cause) => ({ reason: causeReason(cause.message), ...cause }));

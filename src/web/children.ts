@@ -8,7 +8,7 @@ export const Child = z.object({
   kind: z.string(),
   name: z.string(),
   standing: z.enum(standings),
-  says: z.string().describe('What its own status says'),
+  says: z.string().optional().describe('Summary of the status. Absent for kinds that report none.'),
 });
 export type Child = z.infer<typeof Child>;
 
@@ -50,7 +50,8 @@ export function childOf(object: KubeObject, kinds: readonly Kind[]): Child {
     metadata.deletionTimestamp === undefined
       ? sayings[kind]?.(status, object)
       : (['active', 'is being deleted'] as const);
-  const [standing, says] = said ?? (['done', 'is there'] as const);
+  if (said === undefined) return { kind, name: metadata.name, standing: 'done' };
+  const [standing, says] = said;
   return { kind, name: metadata.name, standing, says };
 }
 

@@ -26,7 +26,7 @@ let server: Server;
 
 beforeAll(async () => {
   server = await Server.start('root');
-  // As the version before made them.
+  // A plain GRANT treats `_` as a wildcard.
   await execute(
     others.map(({ user, names: databases }) =>
       [
@@ -55,7 +55,7 @@ it('is its own only, for every service, once any one of them was made', async ()
   await expectOwnOnly(all);
 });
 
-it('stays so when the version before grants again, and this one after it', async () => {
+it('stays exact after a wildcard grant is repeated', async () => {
   await execute(first.names.map((name) => `GRANT ALL PRIVILEGES ON \`${name}\`.* TO '${first.user}'@'%';\n`));
   for (const _ of ['once', 'again']) await make(all);
   await expectOwnOnly(all);

@@ -99,16 +99,14 @@ export class Keystone {
     return [204];
   }
 
-  /** Roles of a user on a project: listed, given and taken. */
+  /** Grants a role to a user on a project. */
   #granted(method: string | undefined, project?: string, user?: string, role?: string): Answer {
     const nameIn = (all: readonly Entry[], id?: string) => all.find((entry) => entry.id === id)?.['name'];
     const of = `${String(nameIn(this.projects, project))}/${String(nameIn(this.users, user))}`;
-    if (role === undefined)
-      return [200, { roles: this.roles.filter(({ name }) => this.grants.has(`${of}/${String(name)}`)) }];
     const grant = `${of}/${String(nameIn(this.roles, role))}`;
     if (grant.includes('undefined')) return [404, message('not found')];
-    if (method === 'PUT') this.grants.add(grant);
-    else if (!this.grants.delete(grant)) return [404, message('Could not find role assignment')];
+    if (method !== 'PUT') return [405, message('method not allowed')];
+    this.grants.add(grant);
     return [204];
   }
 

@@ -5,7 +5,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { parse, stringify } from 'yaml';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { GROUP } from '../../src/machines/engine/resource.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { systemClock, systemRandom } from '../../src/runtime/system.ts';
 import { type HttpApi, startHttp } from '../../src/sandbox/http/server.ts';
@@ -17,9 +16,6 @@ import type { Version } from './version.ts';
 
 const own = 'openstack-operator';
 
-/** A status is written for words alone after two seconds at the latest. */
-const quietMs = 2_500;
-
 /** A simulated cluster on loopback, which outlives the operators that run on it one after another. */
 export class Cluster {
   readonly person: KubeClient;
@@ -28,15 +24,9 @@ export class Cluster {
   readonly #folder = mkdtempSync(join(tmpdir(), 'openstack-versions-'));
   readonly #operators: Operator[] = [];
   readonly #log: StoreEvent[] = [];
-  #lastChange = 0;
 
-  static async start(speed = 20): Promise<Cluster> {
-    const world = startWorld({
-      clock: systemClock,
-      random: systemRandom,
-      delays: 'real-looking',
-      speed: () => speed,
-    });
+  static async start(): Promise<Cluster> {
+    const world = startWorld({ clock: systemClock, random: systemRandom, delays: 'instant' });
     const cluster = new Cluster(world, await startHttp({ world }));
     await cluster.namespace(own);
     return cluster;
@@ -48,9 +38,7 @@ export class Cluster {
     this.person = world.client({ manager: 'kubectl' });
     writeFileSync(this.kubeconfig, kubeconfigFor(http.url), { mode: 0o600 });
     world.api.store.subscribe(undefined, (event) => {
-      if (event.resource.kind === 'Lease') return;
-      this.#log.push(event);
-      this.#lastChange = systemClock.monotonic();
+      if (event.resource.kind !== 'Lease') this.#log.push(event);
     });
   }
 
@@ -144,28 +132,9 @@ export class Cluster {
     this.#world.api.delete(Builtin.Lease, { namespace: own, name: own }, {});
   }
 
-  /** A person who adopts what a resource says it cannot tell to be its own, in its words; their UIDs are what is returned. */
-  adoptsWhatIsAskedFor(): ReadonlySet<string> {
-    const asked = /^(?!.* is not Ready: ).*annotate this resource with ([^\s:]+): (\S+=([^\s;]+))/;
-    const uids = new Set<string>();
-    this.#world.api.store.subscribe(undefined, ({ object }) => {
-      const [, name, value, uid] = asked.exec(statusOf(object).waitingFor ?? '') ?? [];
-      if (name === undefined || value === undefined || uid === undefined || uids.has(uid)) return;
-      uids.add(uid);
-      const given = object.metadata.annotations?.[name];
-      const patch = { metadata: { annotations: { [name]: given === undefined ? value : `${given},${value}` } } };
-      const [kind = '', called = ''] = (value.split('=')[0] ?? '').split('/');
-      const handed = { 'openstack.k8s.io/hand-over-to': `${object.kind}/${object.metadata.name}` };
-      const ref = { ...object.metadata, name: called };
-      void this.person
-        .mergePatch(typeOf(kind), ref, { metadata: { annotations: handed } })
-        .then(() => this.person.mergePatch(typeOf(object.kind), object.metadata, patch));
-    });
-    return uids;
-  }
-
-  waitingFor(kind: string, namespace: string, name: string): string {
-    return statusOf(this.#world.api.get(typeOf(kind), { namespace, name })).waitingFor ?? '';
+  /** The reason why a resource is not Ready. */
+  reasonOf(kind: string, namespace: string, name: string): string | undefined {
+    return statusOf(this.#world.api.get(typeOf(kind), { namespace, name })).cause?.reason;
   }
 
   /** Undefined where there is no such Job. */
@@ -182,33 +151,23 @@ export class Cluster {
     }
   }
 
-  /** A record, as far as the definitions that are installed let it be stored. */
-  asStored<M extends { record: object | undefined }>(memory: Readonly<Record<string, M>>): Record<string, M> {
-    const definition = this.#world.api.get(Builtin.CustomResourceDefinition, { name: `mariadbs.${GROUP}` });
-    const [{ schema }] = (definition['spec'] as Definition).versions;
-    let { properties: known } = schema.openAPIV3Schema;
-    for (const field of ['status', 'machine', 'record']) known = known[field]?.properties ?? {};
-    return Object.fromEntries(
-      Object.entries(memory).map(([name, { record = {}, ...rest }]) => {
-        const stored = Object.entries(record).filter(([field]) => field in known);
-        return [name, { ...rest, record: Object.fromEntries(stored) } as M];
-      }),
-    );
-  }
-
   async allReady(namespace?: string): Promise<void> {
     await this.until('all is Ready', () => this.resources(namespace).every(isReady));
   }
 
-  /** Until it has looked at every resource, and nothing changes any more. */
-  async settled(operator: Operator): Promise<void> {
+  /** Waits until the operator has reconciled every resource and its queue is empty. */
+  async idle(operator: Operator): Promise<void> {
     const counts = Map.groupBy(this.resources(), ({ kind }) => kind);
     const wanted = new Map([...counts].map(([kind, resources]) => [kind, resources.length]));
-    this.#lastChange = systemClock.monotonic();
-    await this.until(`${operator.version.name} has settled`, async () => {
-      const quiet = systemClock.monotonic() - this.#lastChange > quietMs;
-      return quiet && (await operator.hasLookedAt(wanted));
-    });
+    await this.until(`${operator.version.name} is idle`, () => operator.hasLookedAt(wanted));
+  }
+
+  /** Waits until the operator is idle and every resource is Ready. */
+  async settled(operator: Operator): Promise<void> {
+    await this.allReady();
+    await this.idle(operator);
+    // The first check may have seen the statuses that the previous operator wrote.
+    await this.allReady();
   }
 
   /** Throws with what is to be seen when it does not come true in time, or the operators have ended. */
@@ -236,15 +195,6 @@ export class Cluster {
     const said = this.#operators.map(({ version, output }) => `--- ${version.name}\n${output.slice(-3_000)}`);
     return [...lines, `the lead: ${this.holder}`, ...said].join('\n');
   }
-}
-
-/** As much of a CustomResourceDefinition as is looked into. */
-interface Definition {
-  readonly versions: readonly [{ readonly schema: { readonly openAPIV3Schema: Schema } }];
-}
-
-interface Schema {
-  readonly properties: Readonly<Record<string, Schema>>;
 }
 
 function kubeconfigFor(server: string): string {

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { Annotation } from '../../src/machines/engine/annotations.ts';
 import { GROUP } from '../../src/machines/engine/resource.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import { conditionOf, nameOf, statusOf } from './objects.ts';
@@ -21,8 +20,7 @@ export function harmIn(events: readonly StoreEvent[]): string[] {
 }
 
 /**
- * Without what a rollout does. The release before gives its Pods less than this version does, and does not know that this
- * may wait: what this version made is rolled out again when there is a way back.
+ * Omits the events that a rollout causes. An operator upgrade may roll Pods when their template changes.
  */
 export function withoutRollouts(events: readonly StoreEvent[]): StoreEvent[] {
   return events.filter(({ object }) => {
@@ -35,14 +33,8 @@ export function withoutRollouts(events: readonly StoreEvent[]): StoreEvent[] {
 
 const rolls = new Set(['Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet']);
 
-/**
- * The API of Barbican as the last release makes it: its image has not the module that it is told to load, so that nothing
- * lives there that could be disturbed. To be taken out with the next release.
- */
-const neverRan = /\/barbican(-config|-api-[-\w]+)?$/;
-
 function harmOf({ type, object, previous }: StoreEvent): string[] {
-  if (passing.has(object.kind) || neverRan.test(nameOf(object))) return [];
+  if (passing.has(object.kind)) return [];
   if (type === 'DELETED') return ['was deleted'];
   if (type === 'ADDED') return kept.has(object.kind) ? ['was made'] : [];
   if (object.apiVersion.startsWith(`${GROUP}/`)) {
@@ -82,22 +74,14 @@ export function twiceIn(events: readonly StoreEvent[]): string[] {
   });
 }
 
-/** What a resource knows of what it went through: it has to be read by whoever comes next, and carried on. */
-export function memoryOf(crs: readonly KubeObject[], { renews = false } = {}): Record<string, Memory> {
+/** Returns the persisted state of each resource, which the next operator must keep. */
+export function memoryOf(crs: readonly KubeObject[]): Record<string, Memory> {
   return Object.fromEntries(
     crs.map((cr) => {
       const { since, history, record } = statusOf(cr).machine ?? {};
-      const name = nameOf(cr);
-      const kept = { uid: cr.metadata.uid, history, record: withoutDigests(record) };
-      return [name, { ...kept, since: renews || neverRan.test(name) ? undefined : since }];
+      return [nameOf(cr), { uid: cr.metadata.uid, since, history, record }];
     }),
   );
-}
-
-/** Versions may make them in other ways: what they stand for is still known if nothing is done anew for it. */
-function withoutDigests(record: object | undefined): object | undefined {
-  if (record === undefined) return undefined;
-  return JSON.parse(JSON.stringify(record).replace(/\b[0-9a-f]{8}:[0-9a-f]{32}\b/g, 'a digest')) as object;
 }
 
 export interface Memory {
@@ -106,18 +90,4 @@ export interface Memory {
   readonly history: readonly object[] | undefined;
   /** Later versions may know more. */
   readonly record: object | undefined;
-}
-
-/** How an object is marked: what tells whose it is and what becomes of it, without what is different each time. */
-export function markOf({ metadata }: KubeObject): object {
-  const { labels = {}, annotations = {}, finalizers = [], ownerReferences = [] } = metadata;
-  return {
-    labels,
-    // How much its Pods have gained is not whose it is.
-    annotations: Object.keys(annotations)
-      .filter((name) => name !== Annotation.template)
-      .sort(),
-    finalizers,
-    owners: ownerReferences.map(({ kind, name, controller }) => ({ kind, name, controller })),
-  };
 }

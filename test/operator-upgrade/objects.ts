@@ -26,6 +26,7 @@ export interface CrStatus {
   readonly observedGeneration?: number;
   readonly conditions?: readonly { readonly type: string; readonly status: string }[];
   readonly waitingFor?: string;
+  readonly cause?: { readonly reason: string };
   readonly machine?: { readonly since: string; readonly history: readonly object[]; readonly record: object };
 }
 

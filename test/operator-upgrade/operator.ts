@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { current, type Version } from './version.ts';
+import type { Version } from './version.ts';
 
 /** A version of the operator as a process of its own, as its Deployment would run it. */
 export class Operator {
@@ -13,8 +13,6 @@ export class Operator {
   constructor(version: Version, kubeconfig: string) {
     this.version = version;
     const args = ['--kubeconfig', kubeconfig, '--http-port', '0', '--log-format', 'json'];
-    // The last release knows no other, and whoever means to go back to it makes no newer clouds.
-    if (version === current) args.push('--release', '2025.1');
     this.#child = spawn(process.execPath, [join(version.folder, 'src', 'main.ts'), ...args], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });

@@ -2,11 +2,11 @@ import { expect } from 'vitest';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import { Cluster } from './cluster.ts';
-import { harmIn, markOf, memoryOf, withoutRollouts } from './harm.ts';
+import { harmIn, memoryOf, withoutRollouts } from './harm.ts';
 import { nameOf } from './objects.ts';
 import type { Operator } from './operator.ts';
 import { sample } from './samples.ts';
-import type { Version } from './version.ts';
+import { baseline, current, type Version } from './version.ts';
 
 export async function onCluster(story: (cluster: Cluster) => Promise<void>): Promise<void> {
   const cluster = await Cluster.start();
@@ -18,10 +18,9 @@ export async function onCluster(story: (cluster: Cluster) => Promise<void>): Pro
 }
 
 /** A whole cloud. */
-export async function bringUpCloud(cluster: Cluster, namespace: string, spec: object = {}): Promise<void> {
+export async function bringUpCloud(cluster: Cluster, namespace: string): Promise<void> {
   await cluster.namespace(namespace);
-  await cluster.apply(namespace, sample('controlplane-minimal', spec));
-  await cluster.until('the control plane has made its services', () => cluster.resources(namespace).length === 10);
+  await cluster.apply(namespace, sample('controlplane-minimal'));
   await cluster.allReady(namespace);
 }
 
@@ -38,10 +37,8 @@ export async function bringUpKinds(cluster: Cluster, namespace: string): Promise
 interface Handover {
   /** The next is up before the other goes, as in the rollout of a Deployment; otherwise one goes, then the next comes. */
   readonly rolling?: boolean;
-  /** What the one before has made is rolled out again: where the next is the last release, or goes on with what both have made. */
-  readonly rolls?: boolean;
-  /** What is rolled out is Ready anew: the last release does not tell. */
-  readonly renews?: boolean;
+  /** A resource is not expected to become Ready. */
+  readonly staysUnready?: boolean;
   /** Done while neither runs. */
   readonly between?: () => Promise<void>;
 }
@@ -51,7 +48,7 @@ export async function handOver(
   cluster: Cluster,
   from: Operator,
   to: Version,
-  { rolling = false, between }: Handover = {},
+  { rolling = false, staysUnready = false, between }: Handover = {},
 ): Promise<Operator> {
   if (!rolling) expect(await from.stop()).toBe(0);
   await between?.();
@@ -63,12 +60,17 @@ export async function handOver(
     expect(await from.stop()).toBe(0);
   }
   await cluster.leads(next);
-  await cluster.settled(next);
+  await (staysUnready ? cluster.idle(next) : cluster.settled(next));
   expect(next.errors).toEqual([]);
   return next;
 }
 
-/** The same of what is Ready, which nobody else may notice. */
+/** Lists the harmful events. Rollouts are allowed between different versions, but not when a build replaces itself. */
+export function upgradeHarm(events: readonly StoreEvent[]): string[] {
+  return harmIn(baseline === current ? events : withoutRollouts(events));
+}
+
+/** Replaces the operator and checks that it causes no harm. */
 export async function handOverUnnoticed(
   cluster: Cluster,
   from: Operator,
@@ -76,12 +78,10 @@ export async function handOverUnnoticed(
   how: Handover = {},
 ): Promise<Operator> {
   const { now } = cluster;
-  const before = memoryOf(cluster.resources(), how);
+  const before = memoryOf(cluster.resources());
   const next = await handOver(cluster, from, to, how);
-  const events = cluster.since(now);
-  expect(harmIn(how.rolls === true ? withoutRollouts(events) : events)).toEqual([]);
-  if (how.rolls === true) await cluster.allReady();
-  expect(memoryOf(cluster.resources(), how)).toMatchObject(cluster.asStored(before));
+  expect(upgradeHarm(cluster.since(now))).toEqual([]);
+  if (baseline === current) expect(memoryOf(cluster.resources())).toMatchObject(before);
   return next;
 }
 
@@ -96,11 +96,4 @@ export function keptOf(cluster: Cluster, owner: string, namespace: string) {
 
 export function made(kind: string, events: readonly StoreEvent[]): string[] {
   return events.flatMap(({ type, object }) => (type === 'ADDED' && object.kind === kind ? [nameOf(object)] : []));
-}
-
-/** How all is marked that goes on existing; what has run stays as it was made. */
-export function marksIn(cluster: Cluster, namespace: string): Record<string, object> {
-  const passing = new Set(['Event', 'Job', 'Pod', 'ReplicaSet', 'EndpointSlice']);
-  const objects = cluster.contents(namespace).filter(({ kind }) => !passing.has(kind));
-  return Object.fromEntries(objects.map((object) => [`${object.kind}/${object.metadata.name}`, markOf(object)]));
 }

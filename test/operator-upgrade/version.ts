@@ -24,14 +24,13 @@ const here = join(import.meta.dirname, '..', '..');
 /** What is tested. */
 export const current: Version = { name: 'this version', folder: here };
 
+const upgradeFrom = process.env['UPGRADE_FROM'];
+
 /**
- * The last release, as git has it, in a cache outside the repository. Its dependencies are ours where its lock file is
- * ours. Throws where this clone does not reach back to it.
+ * The version that the tests upgrade from: the Git tag in `UPGRADE_FROM`, such as `v0.1.0`, or else the current build.
+ * Throws if the clone does not contain the tag.
  */
-export function lastRelease(): Version {
-  const { commit, date } = JSON.parse(readFileSync(join(import.meta.dirname, 'released.json'), 'utf8')) as Release;
-  return versionOf(commit, `the release of ${date}`);
-}
+export const baseline: Version = upgradeFrom === undefined ? current : versionOf(upgradeFrom, upgradeFrom);
 
 /** The tree of a commit. */
 export function versionOf(commit: string, name: string): Version {
@@ -40,11 +39,6 @@ export function versionOf(commit: string, name: string): Version {
   if (!existsSync(folder)) takeOut(commit, name, folder);
   furnish(folder);
   return { name, folder };
-}
-
-interface Release {
-  readonly commit: string;
-  readonly date: string;
 }
 
 function takeOut(commit: string, name: string, folder: string): void {

@@ -8,8 +8,6 @@ export const Annotation = {
   retry: `${GROUP}/retry`,
   rotate: `${GROUP}/rotate`,
   acceptData: `${GROUP}/accept-data`,
-  /** `true`: running Pods are replaced for what a new version of the operator gives them; otherwise that waits for the next rollout. */
-  renew: `${GROUP}/renew`,
   /** On a MariaDB: when all its databases were last copied (RFC 3339), by who copied them. */
   backedUpAt: `${GROUP}/backed-up-at`,
   /** Objects that are to be taken over though nothing proves them ours: `Secret/a=<uid>,PersistentVolumeClaim/b=<uid>`. */
@@ -24,8 +22,6 @@ export const Annotation = {
   proof: `${GROUP}/proof`,
   /** On an applied child: the digest of what we last wanted, so that what we want no more is taken away. */
   applied: `${GROUP}/applied`,
-  /** On a workload: how much its Pods have of what templates have gained from version to version. */
-  template: `${GROUP}/template`,
   /** On a child: how many times in a row what others had done to it was undone, and when last. */
   restored: `${GROUP}/restored`,
   /** On what makes Pods, while none is let in: when it was last had to ask again. */

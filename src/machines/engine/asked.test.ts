@@ -9,7 +9,6 @@ import { misread } from './asked.ts';
 
 it.each([
   { name: 'paused', right: 'true', wrong: 'yes', fix: ['"true"'] },
-  { name: 'renew', right: 'true', wrong: 'now', fix: ['"true"'] },
   { name: 'acceptData', right: 'f00-1=empty', wrong: 'true', fix: ['=restored', '=empty'] },
   { name: 'adopt', right: 'Secret/a=1,Service/b=2', wrong: 'a-config', fix: ['kubectl openstack adopt'] },
 ] as const)('somebody who writes $name=$wrong is told that it does nothing', ({ name, right, wrong, fix }) => {

@@ -7,7 +7,6 @@ import { isSeveral } from './scope.ts';
 /** How what a person asks for by an annotation has to look, and what to write. */
 const forms: readonly (readonly [name: keyof typeof Annotation, form: RegExp, write: string])[] = [
   ['paused', /^(true|false)$/, '"true"'],
-  ['renew', /^(true|false)$/, '"true"'],
   [
     'acceptData',
     /^[^=:]{1,64}=(restored|empty)(:\S{1,32})?$/,

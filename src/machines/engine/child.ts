@@ -141,6 +141,7 @@ export type Due =
       readonly uid: string;
       readonly files?: Files;
       readonly reads?: Reads;
+      readonly cause?: UpdateCause;
       readonly why: string;
     }
   /** Create a Secret with fresh random data; once only. */
@@ -182,8 +183,17 @@ export type Due =
       readonly patch: object;
       /** What is wanted is as before: somebody else changed the object. */
       readonly repairs?: true;
+      readonly cause?: UpdateCause;
       readonly why: string;
     };
+
+/**
+ * Why the operator updates an object that no other client changed. An update without a cause reverts drift.
+ *
+ * - `desiredState`: the desired object differs from the one that the operator last applied.
+ * - `ownershipMetadata`: the object lacks the current ownership signature or the GitOps prune protection.
+ */
+export type UpdateCause = 'desiredState' | 'ownershipMetadata';
 
 /** File name → content; secrets in it are put in when it is written. */
 export type Files = Readonly<Record<string, Text>>;

@@ -13,9 +13,8 @@ describe('a digest of contents', () => {
     expect(one('hunter2').slice(9)).not.toBe(digest('hunter2').slice(9));
   });
 
-  it('that came from another namespace, or from an earlier version, is no change', () => {
+  it('from another namespace does not count as a change', () => {
     expect(isSameTerm(one('a'), other('a'))).toBe(true);
-    expect(isSameTerm(one('a'), digest('a'))).toBe(true);
     expect(isSameTerm(one('a'), one('b'))).toBe(false);
   });
 });

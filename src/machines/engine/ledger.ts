@@ -150,25 +150,16 @@ function essential({ owner: _, ...ledger }: Ledger): Ledger {
   return { ...ledger, settled: {}, digests: {} };
 }
 
-/** By what else a key is compared that has digests made with another key. */
-interface Besides {
-  /** The later key, as earlier versions said it. */
-  readonly formerly?: () => Key;
-  /** What was learned of the earlier one since; it may have today's digests. */
-  readonly known?: Key | undefined;
-}
-
-/** Names of the terms in which two keys differ. Digests that nothing can compare count as equal. */
-export function changedTerms(before: Key, after: Key, { formerly, known = before }: Besides = {}): readonly string[] {
+/**
+ * Returns the names of the terms that differ between two keys. Digests made with different digest keys cannot be compared
+ * and count as equal. For those terms, `known` is compared instead: the checkpoint's copy of `before`, which may have newer digests.
+ */
+export function changedTerms(before: Key, after: Key, known: Key = before): readonly string[] {
   const names = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort();
-  const others = names.filter((name) => before[name] !== after[name]);
-  if (others.every((name) => !isSameTerm(before[name], after[name]))) return others;
-  const former = formerly?.() ?? after;
-  const isOther = (term: string | undefined, name: string): boolean =>
-    !isSameTerm(term, after[name]) || !isSameTerm(term, former[name]);
-  return others.filter(
+  return names.filter(
     (name) =>
-      isOther(before[name], name) || (before[name] !== former[name] && isOther(known[name] ?? before[name], name)),
+      before[name] !== after[name] &&
+      !(isSameTerm(before[name], after[name]) && isSameTerm(known[name] ?? before[name], after[name])),
   );
 }
 

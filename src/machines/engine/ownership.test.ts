@@ -62,7 +62,7 @@ describe('an object of our name that nobody controls', () => {
     expect(reasonFor(secret(annotations))).toBe('NameConflict');
   });
 
-  it('is ours where the status knows what is in it: a version before gave no proofs', () => {
+  it('is owned without a signature if the status records its contents', () => {
     const stored = { digests: { 'pw/password': digest('v1') } };
     expect(reasonFor(secret(guessed), { stored })).toBeUndefined();
     // The record beside the data says what anybody may have written there.

@@ -29,9 +29,9 @@ export function provesOther(live: KubeObject, wanted: KubeObject): boolean {
 }
 
 /**
- * Whether the status knows this very object that holds data. So what a version made that gave no proofs gets one, and what
- * was there when the operator's key was lost. What a status says may come from a record that a person has adopted, or from
- * who may write statuses: it is believed of what bears our label, which only who may change the object can give it.
+ * Returns true if the status records this data object. The operator can then sign the object again after its key was lost.
+ * The status may come from an adopted checkpoint or from anyone who can write statuses, so the object must also have the
+ * operator's label, which requires write access to the object.
  */
 export function isKnown(stored: Ledger | undefined, id: string, live: KubeObject): boolean {
   const { uid = '', labels } = live.metadata;

@@ -1,4 +1,4 @@
-import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
+import type { KubeObject, ObjectRef, ResourceType } from '../../kube/object.ts';
 import type { Annotation } from './annotations.ts';
 import type { Certificates } from './certificates.ts';
 import type { Digest } from './digest.ts';
@@ -30,8 +30,6 @@ export function isSeveral(asked: string): boolean {
 /** A Secret as the cache keeps it: a keyed digest for each key, never the data. */
 export interface SecretView extends KubeObject {
   digests: Readonly<Record<string, string>>;
-  /** The same as versions made them whose digests were the same in every namespace: to compare with, never to write. */
-  formerly?: Readonly<Record<string, string>>;
   /** When somebody else than the operator has last written what is in it. */
   rewritten?: string;
   /** Where a person has written it: keys whose value is no line of text, or, called by a number, no Fernet key. */
@@ -101,8 +99,6 @@ export interface Scope<Spec> {
   /** Another custom resource of the namespace, also one that it does not use. */
   readonly resource: (kind: string, name: string) => KubeObject | undefined;
   readonly namespaceTerminating: boolean;
-  /** How much of what Pods have gained from version to version those have that are described now; undefined: all of it. */
-  readonly gained?: number;
   /** For contents: another in each namespace. */
   readonly digest: Digest;
   /** For text that says itself of which namespace it is, such as proofs: the same in all. */
@@ -110,26 +106,8 @@ export interface Scope<Spec> {
 }
 
 /** Whether this digest on record is of what that key of the Secret holds. */
-export function hasDigest({ digests = {}, formerly = digests }: Partial<SecretView>, key: string, on: string): boolean {
-  return isSameTerm(on, digests[key]) && isSameTerm(on, formerly[key]);
-}
-
-const formerScopes = new WeakMap<object, object>();
-
-/**
- * The same, with digests as earlier versions made them: what one of those has left is compared with what it would say now,
- * so that it is known again, and a change at the time of the upgrade is one.
- */
-export function formerly<Spec>(scope: Scope<Spec>): Scope<Spec> {
-  const known = formerScopes.get(scope) as Scope<Spec> | undefined;
-  if (known !== undefined) return known;
-  const get: Lookup['get'] = (type, ref) => {
-    const found = scope.lookup.get(type, ref) as SecretView | undefined;
-    return type !== Builtin.Secret || found?.formerly === undefined ? found : { ...found, digests: found.formerly };
-  };
-  const former = { ...scope, digest: scope.prove, lookup: { ...scope.lookup, get } };
-  formerScopes.set(scope, former);
-  return former;
+export function hasDigest({ digests = {} }: Partial<SecretView>, key: string, on: string): boolean {
+  return isSameTerm(on, digests[key]);
 }
 
 /** `<cr>-<suffix>`, or the CR's own name where the suffix is empty. */

@@ -36,7 +36,7 @@ describe('that an image ran before', () => {
     expect(seen(cr)).toEqual({});
   });
 
-  it('is believed without one while it runs: a version before gave none, and keys get lost', () => {
+  it('is trusted without a signature while the image still runs', () => {
     expect(seen(resource(settled), deployment(strange, 'uid-of-a'))).toEqual(settled);
     expect(seen(resource(settled), deployment('other:1', 'uid-of-a'))).toEqual({});
     expect(seen(resource(settled), deployment(strange, 'uid-of-another'))).toEqual({});

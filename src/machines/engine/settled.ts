@@ -22,7 +22,7 @@ export function settledProof(prove: Digest, cr: KubeObject, settled: Settled): s
 /**
  * With which image each child was once complete, by the status, as far as that can be believed: an image that ran before
  * goes on though it is not allowed, and who may write a status is not to choose one. So it bears a proof; where it does
- * not, because a version before wrote it or the key was lost, that counts which is allowed anyhow or runs now.
+ * not, because the key was lost, that counts which is allowed anyhow or runs now.
  */
 export function settledIn(
   kind: Kind,

@@ -1,13 +1,13 @@
 import { firstDifference } from '../../kube/difference.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { Annotation, keptByOthers } from '../engine/annotations.ts';
-import type { Child, ChildVerb, Due, Files, Finding, Reads } from '../engine/child.ts';
+import type { Child, ChildVerb, Due, Files, Finding, Reads, UpdateCause } from '../engine/child.ts';
 import { mirrorHint } from '../engine/images.ts';
 import { isSameTerm } from '../engine/ledger.ts';
 import { conflictWith } from '../engine/ownership.ts';
 import { childName, type Scope } from '../engine/scope.ts';
 import { deletionOf } from './deletion-of.ts';
-import { additionsIn, broughtBack, news, restored, type Complete } from './restored.ts';
+import { additionsIn, broughtBack, restored, type Complete } from './restored.ts';
 
 /** What a child looks like when all is well, and how its live object is judged. */
 export interface Applied<Spec> {
@@ -96,14 +96,14 @@ function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>)
   const additions = isLast ? additionsIn(live, object, part.complete) : undefined;
   const restoration = additions === undefined ? {} : restored(scope, part.type, live, additions);
   if (restoration.due !== undefined) return { by, ...judged, ...restoration };
-  const why = knownDifference(live, object) ?? differs;
-  if (why === undefined || judged.due !== undefined) return { by, ...judged, ...restoration };
+  const difference = knownDifference(live, object) ?? (differs === undefined ? undefined : { why: differs });
+  if (difference === undefined || judged.due !== undefined) return { by, ...judged, ...restoration };
   const uid = live.metadata.uid ?? '';
   if (live['immutable'] === true) {
-    const because = `${why}, and somebody has made it immutable: it is made anew`;
+    const because = `${difference.why}, and somebody has made it immutable: it is made anew`;
     return { by, ...judged, due: deletionOf(part.type, live, 'Background', because) };
   }
-  const due: Due = { verb: 'apply', type: part.type, object: written, uid, why, ...files };
+  const due: Due = { verb: 'apply', type: part.type, object: written, uid, ...difference, ...files };
   // mutation-site: existing-object-not-updated
   if (!isLast) return { by, ...judged, due };
   // Both are undone in one turn: each time that anything is written, a policy has its say on all of it.
@@ -147,26 +147,36 @@ export function isLastApplied(live: KubeObject, { object }: Wanted): boolean {
   return isSameTerm(last, now);
 }
 
-const compared = new WeakMap<KubeObject, { readonly wanted: string; readonly why: string | undefined }>();
+const compared = new WeakMap<KubeObject, { readonly wanted: string; readonly difference: Difference | undefined }>();
 
 /** What was found the last time that this very object was compared with what is wanted; its digest tells whether it was the same. */
-function knownDifference(live: KubeObject, object: KubeObject): string | undefined {
+function knownDifference(live: KubeObject, object: KubeObject): Difference | undefined {
   const wanted = object.metadata.annotations?.[Annotation.applied] ?? '';
   const known = compared.get(live);
-  if (known?.wanted === wanted) return known.why;
-  const why = differenceIn(live, object);
-  compared.set(live, { wanted, why });
-  return why;
+  if (known?.wanted === wanted) return known.difference;
+  const difference = differenceIn(live, object);
+  compared.set(live, { wanted, difference });
+  return difference;
 }
 
-/** Why the live object has to be applied again, in words; undefined when it has all we want. */
-export function differenceIn(live: KubeObject, wanted: KubeObject): string | undefined {
+/** Why a live object must be updated. */
+interface Difference {
+  /** Absent if another client changed the object. */
+  readonly cause?: UpdateCause;
+  /** The message for Events and the status. */
+  readonly why: string;
+}
+
+/** Returns the first difference between the live and the desired object, or undefined if there is none. */
+export function differenceIn(live: KubeObject, wanted: KubeObject): Difference | undefined {
   const found = firstDifference(withoutStatus(wanted), live);
   if (found === undefined) return undefined;
-  if (found.path.includes(Annotation.applied)) return news.wanted;
-  if (found.path.includes(Annotation.proof)) return news.proof;
-  if (Object.keys(keptByOthers).some((name) => found.path.endsWith(name))) return news.kept;
-  return `${found.path} was ${found.found}, wanted ${found.wanted}`;
+  if (found.path.includes(Annotation.applied)) return { cause: 'desiredState', why: 'what is wanted has changed' };
+  if (found.path.includes(Annotation.proof))
+    return { cause: 'ownershipMetadata', why: 'it bears no proof of this operator yet' };
+  if (Object.keys(keptByOthers).some((name) => found.path.endsWith(name)))
+    return { cause: 'ownershipMetadata', why: 'other tools might delete it' };
+  return { why: `${found.path} was ${found.found}, wanted ${found.wanted}` };
 }
 
 function withoutStatus(object: KubeObject): KubeObject {

@@ -52,9 +52,7 @@ it('leaves Memcached the tolerations of its block', () => {
 
 it.each([
   [{}, 3],
-  [{ northboundDBReplicas: 1 }, 3],
-  [{ enableRaftClustering: true }, 3],
-  [{ enableRaftClustering: true, northboundDBReplicas: 1 }, 1],
+  [{ northboundDBReplicas: 1 }, 1],
   [{ northboundDBReplicas: 5 }, 5],
 ])('gives OVN with the block %o %i members', (block, northboundDBReplicas) => {
   expect(highlyAvailable('OVNNetwork', block, () => undefined)).toMatchObject({ northboundDBReplicas });

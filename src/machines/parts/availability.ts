@@ -43,7 +43,6 @@ const leavesLostNode = ['not-ready', 'unreachable'].map((taint) => ({
 
 interface Block {
   readonly replicas?: number;
-  readonly enableRaftClustering?: boolean;
   readonly northboundDBReplicas?: number;
   readonly southboundDBReplicas?: number;
   readonly resources?: object;
@@ -71,9 +70,6 @@ const api: Turn = {
   isTaken: ({ availability: said }, hasBegun) => (said === undefined ? hasBegun : said === 'HA'),
 };
 
-/** Older versions stored a 1 in every block, as its default: it is meant only where the block itself speaks of a cluster. */
-const raftMembers = (own: Block, said = 3): number => (said === 1 && own.enableRaftClustering !== true ? 3 : said);
-
 const unsaid = ({ tolerations = [] }: Block) =>
   leavesLostNode.filter(({ key }) => tolerations.every((own) => own.key !== key));
 
@@ -85,8 +81,8 @@ const turns: Readonly<Record<string, Turn>> = {
     ...cluster(ofClusters.network),
     spec: (own) => ({
       enableRaftClustering: true,
-      northboundDBReplicas: raftMembers(own, own.northboundDBReplicas),
-      southboundDBReplicas: raftMembers(own, own.southboundDBReplicas),
+      northboundDBReplicas: own.northboundDBReplicas ?? 3,
+      southboundDBReplicas: own.southboundDBReplicas ?? 3,
       northdReplicas: 2,
     }),
     before: () => ({ northboundDBReplicas: 1, southboundDBReplicas: 1 }),

@@ -37,7 +37,7 @@ function unwanted<Spec>(scope: Scope<Spec>, child: Child<Spec>, { reason, messag
   return { is: 'ready', settled: true, reason, message, by, due: deletionOf(child.type, live, 'Background', message) };
 }
 
-/** A child that nothing waits for: what runs is as done without it, when a version that makes it takes over. */
+/** Marks a child as non-blocking: the resource stays Ready while the child is absent. */
 export function besides<Spec>(child: Child<Spec>): Child<Spec> {
   return {
     ...child,

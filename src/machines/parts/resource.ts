@@ -112,7 +112,7 @@ export function blockOf(kind: Kind, without: readonly string[]): z.ZodObject {
 }
 
 const members =
-  'Members of this database; 0 stops it and keeps its data. Default: 1; with availability HA 3, and 1 only beside enableRaftClustering: true.';
+  'Number of database members. 0 stops the database and keeps its data. Defaults to 1, or to 3 with availability HA.';
 
 /** Fields without a default of their own, where a resource is described within another. */
 const left: Readonly<Record<string, string>> = {

@@ -64,19 +64,12 @@ export function restored<Spec>(
   return inTurn(scope, live, due, `${what}: somebody has put it back`);
 }
 
-/** Why something is to be written that nobody has changed: this version wants it otherwise than what made it. */
-export const news = {
-  wanted: 'what is wanted has changed',
-  proof: 'it bears no proof of this operator yet',
-  kept: 'other tools might delete it',
-} as const;
-
 /**
  * Brings back what others have changed, in the same turns: an admission policy changes it again as it is written, and no
  * apply ever helps. `instead`: what to do about that one.
  */
 export function broughtBack<Spec>(scope: Scope<Spec>, live: KubeObject, due: Repair, instead = ''): Partial<Finding> {
-  if (Object.values<string>(news).includes(due.why)) return { due };
+  if (due.cause !== undefined) return { due };
   const what = `${due.why}; it was brought back, and an admission policy or somebody has changed it again${instead}`;
   return inTurn(scope, live, due, what);
 }

@@ -11,8 +11,8 @@ import type { Undone } from './rewind.ts';
 import { Store, type Change } from './store.ts';
 
 /**
- * So many objects of one type and namespace are kept that may be ours and bear no proof: a version before gave none, and keys
- * get lost. Any other is found by its name, as a stranger is.
+ * The maximum number of unsigned objects cached per type and namespace. They may belong to the operator if its key was lost.
+ * Further objects are read by name, like unowned objects.
  */
 const mostUnproven = 500;
 

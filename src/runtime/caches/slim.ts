@@ -125,8 +125,7 @@ function rewrittenAt({ metadata: { managedFields = [] } }: KubeObject): string |
 function slimSecret(secret: KubeObject, digest: Digest): SecretView {
   const data = (secret['data'] ?? {}) as Record<string, string>;
   const read = keysToRead(Object.keys(data));
-  const digestsBy = (by: Digest): Record<string, string> =>
-    Object.fromEntries(read.flatMap((key) => (data[key] === undefined ? [] : [[key, by(data[key])] as const])));
+  const digestOf = digestIn(digest, secret.metadata.namespace ?? '');
   const isOurs = secret.metadata.labels?.[Label.managedBy] === MANAGED_BY;
   const { apiVersion, kind, metadata, type, immutable } = slimMetadata(secret);
   const rewritten = isOurs ? rewrittenAt(secret) : undefined;
@@ -141,8 +140,9 @@ function slimSecret(secret: KubeObject, digest: Digest): SecretView {
     metadata,
     ...(typeof type === 'string' ? { type: nameOf(type) } : {}),
     ...(immutable === true ? { immutable } : {}),
-    digests: digestsBy(digestIn(digest, metadata.namespace ?? '')),
-    formerly: digestsBy(digest),
+    digests: Object.fromEntries(
+      read.flatMap((key) => (data[key] === undefined ? [] : [[key, digestOf(data[key])] as const])),
+    ),
     ...(unfit.length === 0 ? {} : { unfit }),
     ...(isCertified ? { certificates: certificatesIn(data) } : {}),
     ...(rewritten === undefined ? {} : { rewritten: rewritten.slice(0, 32) }),

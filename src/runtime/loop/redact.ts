@@ -106,7 +106,7 @@ function quotedOf(pods: readonly KubeObject[]): Words[] {
     const pod = group.find(({ metadata }) => metadata.name === trouble?.by.name);
     return trouble === undefined || pod === undefined
       ? []
-      : saidIn(pod).filter(({ message }) => message.trim() !== '' && trouble.message.includes(message.trim()));
+      : saidIn(pod).filter(({ message }) => message.trim() !== '' && trouble.quotes?.includes(message) === true);
   });
 }
 

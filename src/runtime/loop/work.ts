@@ -102,8 +102,8 @@ function givesAnOwner({ caches }: ReconcileContext, due: Due): boolean {
 }
 
 /** Not a repair: something else is wanted than before. */
-function isUpdate({ why }: Extract<Due, { verb: 'apply' }>): boolean {
-  return why.startsWith('what is wanted');
+function isUpdate({ cause }: Extract<Due, { verb: 'apply' }>): boolean {
+  return cause === 'desiredState';
 }
 
 function onceFor(due: Due): string | undefined {

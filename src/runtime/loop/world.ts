@@ -38,8 +38,8 @@ export interface RecordPlace {
 }
 
 /**
- * A record is believed that bears its proof, or that lies where the status knows the Secret for its own (a version before
- * gave no proofs; the operator's key may have been lost), or where a person has vouched for the Secret.
+ * A record is believed that bears its proof, or that lies where the status knows the Secret for its own (the operator's
+ * key may have been lost), or where a person has vouched for the Secret.
  */
 export function recordOf(
   { caches, hands }: Pick<ReconcileContext, 'caches' | 'hands'>,

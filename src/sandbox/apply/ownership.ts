@@ -157,18 +157,22 @@ export class Ownership {
 
   #refuseConflicts(key: string, live: JsonObject, next: JsonObject): void {
     const { set } = compare(owned(live), owned(next), this.#topology);
-    const causes = [...this.#owners]
+    const conflicts = [...this.#owners]
       .filter(([other]) => other !== key)
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .flatMap(([, { fields, writer }]) =>
         shared(fields, set).map((field) => ({
-          reason: 'FieldManagerConflict',
-          message: `conflict with ${nameOf(writer)}`,
+          owner: nameOf(writer),
           field,
         })),
       );
-    if (causes.length === 0) return;
-    throw new Refusal('Conflict', conflictMessage(causes), 409, { causes });
+    if (conflicts.length === 0) return;
+    const causes = conflicts.map(({ owner, field }) => ({
+      reason: 'FieldManagerConflict',
+      message: `conflict with ${owner}`,
+      field,
+    }));
+    throw new Refusal('Conflict', conflictMessage(conflicts), 409, { causes });
   }
 }
 
@@ -264,12 +268,12 @@ function nameOf({ manager, operation, subresource, apiVersion }: Writer): string
 }
 
 /** `Apply failed with 1 conflict: conflict with "a": .spec.x`, or a list where there are more. */
-function conflictMessage(causes: readonly { readonly message: string; readonly field: string }[]): string {
+function conflictMessage(causes: readonly { readonly owner: string; readonly field: string }[]): string {
   const [only] = causes;
-  if (causes.length === 1 && only !== undefined) return `Apply failed with 1 conflict: ${only.message}: ${only.field}`;
-  const said = [...Map.groupBy(causes, ({ message }) => message)].map(
-    ([message, list]) =>
-      `${message.replace(/^conflict /, 'conflicts ')}:\n${list.map(({ field }) => `- ${field}`).join('\n')}`,
+  if (causes.length === 1 && only !== undefined)
+    return `Apply failed with 1 conflict: conflict with ${only.owner}: ${only.field}`;
+  const said = [...Map.groupBy(causes, ({ owner }) => owner)].map(
+    ([owner, list]) => `conflicts with ${owner}:\n${list.map(({ field }) => `- ${field}`).join('\n')}`,
   );
   return `Apply failed with ${causes.length} conflicts: ${said.join('\n')}`;
 }

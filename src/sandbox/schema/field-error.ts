@@ -1,5 +1,5 @@
 import type { ResourceType } from '../../kube/object.ts';
-import { invalidFor, type Cause, Refusal } from '../refusal.ts';
+import { invalidFor, type Cause, type Refusal } from '../refusal.ts';
 import { shown } from './go-text.ts';
 
 /** One mistake in an object, as the API server tells it. */
@@ -47,12 +47,8 @@ export function duplicate(field: string, value: unknown): FieldError {
 
 /** The Status of an object with these mistakes; the same mistake is told once, and listed as often as it was found. */
 export function refusalOf(type: ResourceType, name: string, errors: readonly FieldError[]): Refusal {
-  const said = new Set(errors.map(({ field, message }) => `${field}: ${message}`));
-  const whole = invalidFor(type, name, errors);
-  if (said.size === errors.length) return whole;
-  const text = said.size === 1 ? [...said].join() : `[${[...said].join(', ')}]`;
-  const begin = whole.message.slice(0, whole.message.indexOf(' is invalid: '));
-  return new Refusal('Invalid', `${begin} is invalid: ${text}`, 422, whole.details);
+  const distinct = new Map(errors.map((error) => [`${error.field}: ${error.message}`, error]));
+  return invalidFor(type, name, errors, [...distinct.values()]);
 }
 
 function told(what: string, value: unknown, detail: string): string {

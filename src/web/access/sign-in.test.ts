@@ -103,8 +103,6 @@ describe('signing in', () => {
     const cookie = answer.headers.get('set-cookie') ?? '';
     expect(cookie).not.toContain('good');
     expect(cookie).toMatch(new RegExp(`^openstack-operator-session${server.port}=[\\w-]{43}; Max-Age=28800;`));
-    const former = await get('/sign-in', 'openstack-operator-token=good');
-    expect(former.headers.get('set-cookie')).toMatch(/^openstack-operator-token=; Path=\/; Expires=Thu, 01 Jan 1970/);
     expect((await get('/', 'openstack-operator-token=good')).status).toBe(303);
   });
 

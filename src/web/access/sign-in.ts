@@ -6,9 +6,6 @@ import type { Page } from '../pages/page.ts';
 import type { Access } from './access.ts';
 import { sessionMs, Sessions } from './session.ts';
 
-/** In which versions before kept the token itself: it is taken away from every browser that still has it. */
-const formerCookie = 'openstack-operator-token';
-
 type Send = (request: Request, response: Response, page: Page) => Promise<void>;
 
 /**
@@ -19,7 +16,6 @@ type Send = (request: Request, response: Response, page: Page) => Promise<void>;
 export function mountSignIn(app: Express, clock: Clock, access: Access, send: Send): void {
   const sessions = new Sessions(clock);
   app.use((request: Request, response: Response, next: NextFunction) => {
-    if (cookieIn(request, formerCookie) !== undefined) response.clearCookie(formerCookie, { path: '/' });
     const token = sessions.tokenOf(cookieIn(request, nameFor(request)));
     if (token !== undefined) request.headers.authorization ??= `Bearer ${token}`;
     response.locals['hasSession'] = token !== undefined;

@@ -17,13 +17,13 @@ export function childrenTable(
   const children = [...found].sort((a, b) => rank[a.standing] - rank[b.standing] || (a.kind < b.kind ? -1 : 1));
   return table(
     ['Object', 'Status'],
-    children.map(({ kind, name, standing, says }) => {
+    children.map(({ kind, name, standing, says = '' }) => {
       const isOurs = ours.includes(kind);
       return [
         isOurs ? html`<a href="${linkTo({ kind, namespace, name })}">${kind}/${name}</a>` : `${kind}/${name}`,
         isOurs
           ? html`${pill(standing)} ${standing === 'done' ? '' : text(says)}`
-          : html`${pill(standing, childWords[standing] ?? words[standing])} ${says === 'is there' ? '' : says}`,
+          : html`${pill(standing, childWords[standing] ?? words[standing])} ${says}`,
       ];
     }),
   );

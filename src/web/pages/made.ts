@@ -24,7 +24,8 @@ export function madeSection(context: WebContext, reader: Reader, kind: Kind, cr:
   const members = stages.flatMap((stage) => stage.members);
   if (members.length === 0) return '';
   const { phase, release, wayBack, services } = (cr['status'] ?? {}) as Partial<Whole>;
-  const isMoving = release?.includes(' → ') === true;
+  // During an upgrade `status.release` names several releases, so it differs from the release of every service.
+  const isMoving = services?.some((service) => service.release !== undefined && service.release !== release) === true;
   const releases = new Map(isMoving ? services?.map((service) => [service.name, service.release]) : []);
   const link = ({ kind: of, name }: Ref): Html =>
     html`<a href="${linkTo({ kind: of, namespace, name })}">${of}/${name}</a>`;

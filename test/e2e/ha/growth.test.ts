@@ -1,42 +1,19 @@
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { OperatorProcess } from '../../api-server/operator.ts';
-import { installOperator, operatorNamespace, uninstall } from '../support/cloud.ts';
-import { cluster, kubectl, list } from '../support/kubectl.ts';
+import { installOperator } from '../support/cloud.ts';
+import { list } from '../support/kubectl.ts';
 import { changed, kept, readyAgain, sql, standing } from '../support/life.ts';
 import { outages, replies } from '../support/requests.ts';
 import { applyControlPlane, cloud } from '../support/whole-cloud.ts';
-import { versionOf } from '../../operator-upgrade/version.ts';
 import { begin, inWords, makeRoom, recovered, seconds, spec, takeDown, tell } from './cloud.ts';
 
-/** A cloud that was made before there were clusters grows, shrinks and grows while it is used. */
+/** A cloud without high availability scales up, down and up again while it serves requests. */
 
 beforeAll(async () => {
-  const { folder } = versionOf('361c52d25531350e0dc61d3480547c7c9163870c', 'the last version without clusters');
-  await uninstall();
   await makeRoom();
-  await kubectl(['apply', '-f', 'config/namespace.yaml']);
-  await kubectl(['apply', '-k', join(folder, 'crds')]);
-  await kubectl(['wait', '--for=condition=Established', 'crd', '--all']);
-  const old = new OperatorProcess([join(folder, 'src', 'main.ts')], {
-    kubeconfig: cluster().kubeconfig,
-    namespace: operatorNamespace,
-  });
-  await old.start();
-  try {
-    await begin(10, spec);
-  } finally {
-    await old.stop();
-  }
+  await installOperator();
+  await begin(10, spec);
 });
 afterAll(takeDown);
-
-it('is taken over by this version without another Pod', async () => {
-  const pods = async () => (await list(cloud, 'pods')).map(({ metadata }) => metadata.uid);
-  const before = await pods();
-  await change('this version', 1, installOperator);
-  expect(await pods()).toEqual(expect.arrayContaining(before));
-});
 
 const highly = { ...spec, availability: 'HA' };
 

@@ -1,5 +1,4 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import type { KubeObject } from '../../../src/kube/object.ts';
 import { plugin } from '../../support/plugin.ts';
 import { apply, cluster, get, kubectl, list, until, within } from './kubectl.ts';
@@ -10,11 +9,8 @@ const managed = ['-l', 'app.kubernetes.io/managed-by=openstack-operator'];
 
 /** As users are told to, from the manifests of this tree; there it stays as it is. */
 export async function installOperator(tree = '.'): Promise<void> {
-  // The first release has all in one.
-  if (existsSync(`${tree}/config/namespace.yaml`)) {
-    await kubectl(['apply', '-f', `${tree}/config/namespace.yaml`]);
-    await kubectl(['apply', '-k', `${tree}/crds/`]);
-  }
+  await kubectl(['apply', '-f', `${tree}/config/namespace.yaml`]);
+  await kubectl(['apply', '-k', `${tree}/crds/`]);
   await kubectl(['apply', '-k', `${tree}/config/`]);
   await kubectl(['rollout', 'status', '-n', operatorNamespace, 'deployment/openstack-operator', within(90)]);
   await leader();

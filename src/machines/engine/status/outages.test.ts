@@ -89,7 +89,7 @@ describe('an outage', () => {
     expect(outagesAfter([], moment(900, undefined, { serving: told }))).toMatchObject([{ from: time(300), ...found }]);
     const brief = { ...serving, brokeOffAt: start + 495_000 };
     expect(outagesAfter([], moment(900, undefined, { serving: brief }))).toEqual([]);
-    // A version that noted no time, and one that was told already.
+    // No start time is recorded; then the outage is already recorded.
     expect(outagesAfter([], moment(900, undefined, { serving, servedSince: undefined }))).toEqual([]);
     expect(outagesAfter([{ ...over, until: time(500) }], moment(900, undefined, { serving }))).toHaveLength(1);
   });

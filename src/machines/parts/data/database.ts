@@ -128,7 +128,7 @@ export function acceptedData<Spec>(scope: Scope<Spec>): Lesson | undefined {
   const known = old === dataID ? handled['acceptedData'] : 'other data';
   if (known === accepted) return undefined;
   const noted = { handled: { acceptedData: accepted } };
-  // Earlier versions did not note it.
+  // The first observed value is only recorded: no Job has run on other data.
   if (known === undefined || !isAccepted) return noted;
   const isEmpty = /=empty(:|$)/.test(accepted);
   const again = Object.entries(jobs).map(([id, key]) => {
@@ -159,8 +159,7 @@ const byPattern =
 
 /**
  * In a GRANT, and only there, `_` in the name of a database stands for any character: one for `a_b` opens `axb`, too.
- * After each `db-create` the grants of all services on this MariaDB are made exact, also those of the version before: no
- * Job of theirs has to run for it, and `databaseSql`, which lies in a Secret of every cloud, is what it was (ADR 12).
+ * Each `db-create` Job therefore ends by escaping the wildcards in the grants of all services on this MariaDB (ADR 12).
  */
 const exactGrants = [
   'USE mysql;',

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { live, scopeWith } from '../../../../test/support/scope.ts';
+import { scopeWith } from '../../../../test/support/scope.ts';
 import { conditionOf, isReady, testCloud } from '../../../../test/support/cloud.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
 import type { Child } from '../../engine/child.ts';
 import { speakingTLS } from './encryption.ts';
 
@@ -14,17 +13,12 @@ const set = (is: 'ready' | 'progressing') =>
     look: () => ({ is, settled: true, reason: 'r', message: 'm', by: { kind: 'StatefulSet', name: 'a' } }),
   } as unknown as Child<object>);
 
-function learned(is: 'ready' | 'progressing', template: string) {
-  const objects = [live(Builtin.StatefulSet, 'a', { metadata: { annotations: { [Annotation.template]: template } } })];
-  return set(is).look(scopeWith({ objects })).learned?.answers;
-}
+const learned = (is: 'ready' | 'progressing') => set(is).look(scopeWith({})).learned?.answers;
 
 describe('TLS of a server', () => {
   it('is known to be spoken once all of its Pods were started so', () => {
-    expect(learned('ready', '99')).toEqual({ tls: 'spoken' });
-    expect(learned('progressing', '99')).toBeUndefined();
-    // Those of a version before it go on without, and their clients, too.
-    expect(learned('ready', '12')).toBeUndefined();
+    expect(learned('ready')).toEqual({ tls: 'spoken' });
+    expect(learned('progressing')).toBeUndefined();
   });
 
   it('is what its clients speak, who trust the authority of this one alone', async () => {

@@ -1,14 +1,11 @@
 import { z } from 'zod';
-import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { Annotation } from '../../engine/annotations.ts';
+import { Builtin } from '../../../kube/object.ts';
 import type { Child, Files } from '../../engine/child.ts';
 import { childName, type Scope, type SecretView } from '../../engine/scope.ts';
 import type { Text } from '../../engine/text.ts';
-import { besides } from '../optional.ts';
-import { has, hasGained } from '../pods/template.ts';
 import type { Secured } from '../spec.ts';
 import { trustedText } from '../tls/served.ts';
-import { generated, secretDigest } from './secret.ts';
+import { generated } from './secret.ts';
 
 /**
  * What clients say to a server that keeps data is encrypted, without anybody asking for it. Each server has an authority of its
@@ -17,46 +14,31 @@ import { generated, secretDigest } from './secret.ts';
 
 const id = 'tls';
 
-/** The certificate of the server, for the names by which clients ask for it. What runs is as done without one. */
+/** The Secret with the server's CA, certificate and key. */
 export function serverCertificate<Spec>(): Child<Spec> {
-  return besides(
-    generated<Spec>({
-      id,
-      keys: (_, { name, namespace }) => ({
-        'tls.key': { make: 'signing key' },
-        'ca.crt': { make: 'certificate', of: 'tls.key', as: 'authority' },
-        'tls.crt': { make: 'certificate', of: 'tls.key', as: 'member', names: [`${name}.${namespace}.svc`] },
-      }),
+  return generated<Spec>({
+    id,
+    keys: (_, { name, namespace }) => ({
+      'tls.key': { make: 'signing key' },
+      'ca.crt': { make: 'certificate', of: 'tls.key', as: 'authority' },
+      'tls.crt': { make: 'certificate', of: 'tls.key', as: 'member', names: [`${name}.${namespace}.svc`] },
     }),
-  );
+  });
 }
 
-/** Whether the server is to have one: one that runs already, from when it is there. */
-export function hasCertificate<Spec>(scope: Scope<Spec>): boolean {
-  if (!has(scope, 'speaks TLS')) return false;
-  const { namespace, name, lookup } = scope;
-  const isRunning = lookup.get(Builtin.StatefulSet, { namespace, name }) !== undefined;
-  return !isRunning || secretDigest(scope, { secret: childName(scope, id), key: 'tls.crt' }) !== undefined;
-}
-
-/** The same beside the configuration of the server. */
+/** The same files, as entries of the server's configuration Secret. */
 export function certificateFiles<Spec>(scope: Scope<Spec>): Files {
-  if (!hasCertificate(scope)) return {};
   const secret = childName(scope, id);
   return Object.fromEntries(['tls.crt', 'tls.key', 'ca.crt'].map((key) => [key, [{ secret, key, as: 'pem' }]]));
 }
 
-/** Notes that the server speaks TLS, once all of its Pods were started so; from then on its clients do. */
-export function speakingTLS<Spec>(
-  child: Child<Spec>,
-  isDescribedSo = (_: Scope<Spec>, live: KubeObject): boolean => hasGained(live, 'speaks TLS'),
-): Child<Spec> {
+/** Records that the server has been ready with its certificate. `tlsStatus` then reports it to clients. */
+export function speakingTLS<Spec>(child: Child<Spec>): Child<Spec> {
   return {
     ...child,
     look: (scope) => {
       const found = child.look(scope);
-      const live = scope.lookup.get(child.type, { namespace: scope.namespace, name: child.nameIn(scope) });
-      if (found.is !== 'ready' || live === undefined || !isDescribedSo(scope, live)) return found;
+      if (found.is !== 'ready') return found;
       return { ...found, learned: { ...found.learned, answers: { ...found.learned?.answers, [id]: 'spoken' } } };
     },
   };
@@ -65,12 +47,8 @@ export function speakingTLS<Spec>(
 export const tlsField = z.boolean().optional().describe('Whether clients are answered by TLS.');
 
 /** For the status of the server. */
-export function tlsStatus<Spec>(scope: Scope<Spec>): { tls?: true } {
-  return hasSpokenTLS(scope) ? { tls: true } : {};
-}
-
-export function hasSpokenTLS<Spec>({ record }: Scope<Spec>): boolean {
-  return record.answers[id] !== undefined;
+export function tlsStatus<Spec>({ record }: Scope<Spec>): { tls?: true } {
+  return record.answers[id] === undefined ? {} : { tls: true };
 }
 
 /** What a resource uses whose server may speak TLS. */
@@ -88,18 +66,15 @@ function trustedBy<Spec>(scope: Scope<Spec>): readonly Trusted[] {
 }
 
 /**
- * Until the server is Ready, and says it for certain, it is as its client was told: unknown is no change. Who ran before his
- * server spoke TLS goes on without, until all that is new is asked for.
+ * Whether the client configuration enables TLS. It does as soon as the server reports `status.tls`, because the server's CA
+ * exists from then on. It stays enabled if the server's status is lost.
  */
 export function speaksTLS<Spec>(scope: Scope<Spec>, use: Use): boolean {
   if (!scope.uses(use)) return false;
   const ref = { namespace: scope.namespace, name: childName(scope, 'config') };
   const { digests } = (scope.lookup.get(Builtin.Secret, ref) ?? {}) as Partial<SecretView>;
-  const isTold = digests?.[authorityFile(use)] !== undefined;
-  const { state, tls } = (scope.peer(use).object?.['status'] ?? {}) as { state?: string; tls?: boolean };
-  if (tls !== true) return isTold && state !== 'Ready';
-  const isNew = scope.lookup.labelled(Builtin.Deployment).length === 0;
-  return isTold || isNew || scope.cr.metadata.annotations?.[Annotation.renew] === 'true';
+  const { tls } = (scope.peer(use).object?.['status'] ?? {}) as { tls?: boolean };
+  return tls === true || digests?.[authorityFile(use)] !== undefined;
 }
 
 /** The key of the Secret `-config` that has it. */

@@ -8,7 +8,6 @@ import { optional } from '../optional.ts';
 import { budget } from '../pods/budget.ts';
 import { besideImage, directPod, little, type Mount, type Program } from '../pods/pod-spec.ts';
 import { service } from '../pods/service.ts';
-import { has } from '../pods/template.ts';
 import { deployment } from '../pods/workload.ts';
 import { configFiles } from './config.ts';
 import { memberProgram } from './galera-member.ts';
@@ -149,7 +148,7 @@ const beside = ['bash', '-c', '(bash /etc/mariadb/upgrade.sh &); exec "$@"', 'ba
 /** The Pod of a member, besides what every server has. */
 export function member(scope: Of): Pick<Program, 'command' | 'env' | 'ports' | 'startup' | 'readiness' | 'liveness'> {
   return {
-    command: ['dumb-init', '--single-child', '--', ...(has(scope, 'upgrades its tables') ? beside : []), ...program],
+    command: ['dumb-init', '--single-child', '--', ...beside, ...program],
     env: { MEMBERS: childName(scope, 'members') },
     ports: { mysql: 3306, galera: 4567, state: port },
     // It may wait for the others, or for a copy of all data, as long as it takes.

@@ -34,10 +34,9 @@ export function raftParts<Spec>(database: Database<Spec>, isCluster: (spec: Spec
 /** The Pod of a member, besides what a single one has. */
 export function raftMember<Spec>(
   database: Database<Spec>,
-  isEncrypted: boolean,
 ): Pick<Program, 'command' | 'startup' | 'readiness' | 'preStop' | 'requests'> {
   return {
-    command: ['bash', '-ec', memberScript(database, isEncrypted)],
+    command: ['bash', '-ec', memberScript(database)],
     // It may wait for the others as long as it takes.
     startup: { ...isMember(database), periodSeconds: 3, failureThreshold: 86_400 },
     readiness: { ...isMember(database), periodSeconds: 5, failureThreshold: 2 },
@@ -75,8 +74,7 @@ grep -q '^Status: cluster member' <<<"$said" && ! grep -q '^Leader: unknown' <<<
  * A member joins the cluster that there is. Only the first may begin one, and only when all others have said that they know
  * of none: with a volume that was lost it would else begin a second. One that was alone becomes a cluster with what it has.
  */
-function memberScript<Spec>({ file, schema, name, port }: Database<Spec>, isEncrypted: boolean): string {
-  const [scheme, proof] = isEncrypted ? ['ssl', `${shown().join(' ')} `] : ['tcp', ''];
+function memberScript<Spec>({ file, schema, name, port }: Database<Spec>): string {
   return `file=/var/lib/openvswitch/${file}.db name=${name} run=/run/ovn/${file}_db
 set=\${HOSTNAME%-*} own=\${HOSTNAME##*-} tls=/etc/ovn-transport
 domain=$(sed -n 's/^search \\([^ ]*\\).*/\\1/p' /etc/resolv.conf)
@@ -88,7 +86,7 @@ until [ -f "$file" ] || [ "$own" -lt "$(count)" ]; do sleep 2; done
 # The cluster that a member knows, or nothing; fails where it does not answer.
 cluster_of() {
   local said
-  said=$(ovsdb-client ${proof}--timeout=3 --no-headings --format=csv --data=bare dump "${scheme}:$set-$1.$set.$domain:${port}" _Server Database cid name) || return 1
+  said=$(ovsdb-client ${shown().join(' ')} --timeout=3 --no-headings --format=csv --data=bare dump "ssl:$set-$1.$set.$domain:${port}" _Server Database cid name) || return 1
   sed -n "s/^00000000-0000-0000-0000-000000000000,//; s/,$name\\$//p" <<<"$said"
 }
 is_known() { for other in $(others); do [ -z "$(cluster_of "$other" 2>/dev/null)" ] || return 0; done; return 1; }
@@ -138,7 +136,7 @@ may_leave() {
   until ctl cluster/leave "$name"; ovsdb-client --timeout=60 wait "unix:$run.sock" "$name" removed; do sleep 1; done
   rm -f "$file"; ctl exit
 ) &
-exec ovsdb-server -vconsole:info --pidfile=$run.pid --unixctl=$run.ctl --remote=punix:$run.sock --remote=p${scheme}:${port}:0.0.0.0 \\
+exec ovsdb-server -vconsole:info --pidfile=$run.pid --unixctl=$run.ctl --remote=punix:$run.sock --remote=pssl:${port}:0.0.0.0 \\
   --private-key=$tls/tls.key --certificate=$tls/tls.crt --ca-cert=$tls/ca.crt "$file"
 `;
 }

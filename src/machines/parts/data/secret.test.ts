@@ -4,7 +4,6 @@ import { digest, live, marksOf, now, otherDigest, revertsDrift, scopeWith } from
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import type { Files } from '../../engine/child.ts';
-import { digestIn } from '../../engine/digest.ts';
 import { databaseSecrets, generated, given, password } from './secret.ts';
 import { configFiles, contentDigest, sourceOf } from './config.ts';
 
@@ -70,14 +69,6 @@ describe('a generated Secret', () => {
     const found = plain.look(scope({ objects: [made({}, digests)], record: known }));
     expect(found.notes ?? []).toMatchObject(noted);
     expect(found.is).toBe('ready');
-  });
-
-  it('that somebody changed while another version was put over the one before is told all the same', () => {
-    const here = digestIn(digest, 'ns');
-    const now = (text: string) => ({ ...made({}, { password: here(text) }), formerly: { password: digest(text) } });
-    const notesOf = (text: string) => plain.look(scope({ objects: [now(text)], record: known })).notes;
-    expect(notesOf('v1')).toBeUndefined();
-    expect(notesOf('v2')).toMatchObject([{ reason: 'SecretChanged' }]);
   });
 
   it('that we rotated ourselves is no change by somebody', () => {

@@ -124,10 +124,13 @@ function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: C
   const rotation: Partial<Finding> | undefined = part.isStale?.(scope, live)
     ? { due: rotationOf(scope, live, keys, 'what it was made by is another one') }
     : rotationDue(scope, part, keys, live);
-  const why = differenceIn(live, object);
+  const difference = differenceIn(live, object);
   const additions = additionsIn(live, object);
   const uid = live.metadata.uid ?? '';
-  const apply = why === undefined ? undefined : ({ verb: 'apply', type: Builtin.Secret, object, uid, why } as const);
+  const apply =
+    difference === undefined
+      ? undefined
+      : ({ verb: 'apply', type: Builtin.Secret, object, uid, ...difference } as const);
   const repair = undone(scope, child.type, live, additions, apply);
   const due = rotation?.due ?? repair.due;
   return {

@@ -191,12 +191,18 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, part: VolumePart<Spe
   const uid = live.metadata.uid ?? '';
   const asked = requestOf(live);
   const wish = quantityValue(storage.size) ?? 0;
-  const why = differenceIn(live, object);
+  const difference = differenceIn(live, object);
   const additions = additionsIn(live, object);
   const patch =
-    why === undefined
+    difference === undefined
       ? undefined
-      : ({ verb: 'patch', type: child.type, ref: refOf(live), patch: metadataPatch(live, object), why } as const);
+      : ({
+          verb: 'patch',
+          type: child.type,
+          ref: refOf(live),
+          patch: metadataPatch(live, object),
+          ...difference,
+        } as const);
   const repair = undone(scope, child.type, live, additions, patch);
   const due: Due | undefined =
     wish > (quantityValue(asked) ?? 0)

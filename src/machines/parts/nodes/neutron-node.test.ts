@@ -8,7 +8,7 @@ import { ovnFiles, ovnPaths, ovnSection } from '../openstack/ovn-client.ts';
 import { metadataAgentFiles, type NeutronSpec } from './neutron-node.ts';
 
 const network = live(Builtin.Service, 'mariadb', {
-  status: { northboundDBAddresses: 'tcp:10.96.0.6:6641', southboundDBAddresses: 'tcp:10.96.0.7:6642' },
+  status: { northboundDBAddresses: 'ssl:10.96.0.6:6641', southboundDBAddresses: 'ssl:10.96.0.7:6642' },
 });
 const objects = [
   live(Builtin.Namespace, 'ns', { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } } }),
@@ -44,13 +44,19 @@ describe('the metadata agent on a node', () => {
     const text = agentIni({ novaMetadataHost: 'meta.example' });
     expect(text).toContain('nova_metadata_host = meta.example\n');
     expect(text).toContain('metadata_proxy_shared_secret = <a-metadata-secret/secret>\n');
-    expect(text).toContain('ovn_sb_connection = tcp:10.96.0.7:6642\n');
+    expect(text).toContain('ovn_sb_connection = ssl:10.96.0.7:6642\n');
     expect(text.match(/<.*?>/g)).toHaveLength(1);
     const files = podOf().volumes?.flatMap(({ secret }) => secret?.items ?? []);
-    expect(files?.map(({ key }) => key)).toEqual(['neutron-ovn-metadata-agent.json', 'neutron_ovn_metadata_agent.ini']);
+    expect(files?.map(({ key }) => key)).toEqual([
+      'neutron-ovn-metadata-agent.json',
+      'neutron_ovn_metadata_agent.ini',
+      'ovn-tls.key',
+      'ovn-tls.crt',
+      'ovn-ca.crt',
+    ]);
   });
 
-  it('shows a southbound database that asks for it who it is', () => {
+  it('presents a client certificate to the southbound database', () => {
     const given = { name: 'ovn', southboundDBAddresses: 'ssl:10.96.0.7:6642' };
     expect(ovnSection(given, 'sb')).toEqual({
       ovn_sb_connection: 'ssl:10.96.0.7:6642',

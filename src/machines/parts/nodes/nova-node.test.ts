@@ -178,7 +178,7 @@ describe('a node that is labelled for another cloud', () => {
   const run = (shell: Shell, cloud: string) => shell.run(ownNodeScript, place, { CLOUD: cloud });
   const identity = (shell: Shell): string => shell.path('nova/compute_id');
 
-  /** One that ran a compute of `a/nova` as the last version left it, without a mark. */
+  /** A node with a compute ID and these instances, and no marker file yet. */
   function node(...servers: readonly string[]): Shell {
     const shell = new Shell({});
     for (const server of ['', ...servers]) mkdirSync(shell.path(`nova/instances/${server}`), { recursive: true });

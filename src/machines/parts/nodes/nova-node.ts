@@ -9,7 +9,6 @@ import { kollaFiles, kollaPod, type KollaFile, type KollaProgram, type NodeMount
 import type { Imaged } from '../data/releases.ts';
 import { siblingImage } from '../pods/pod-spec.ts';
 import { nodesOf, podsOf } from '../pods/pods.ts';
-import { has } from '../pods/template.ts';
 import { clearing } from '../tls/error-queue.ts';
 import { daemonSet } from '../pods/workload.ts';
 import { nodeLabel, nodePart } from './node-part.ts';
@@ -60,10 +59,8 @@ export function computeNode<Spec extends NovaSpec>(part: {
             {
               name: 'instances',
               image: siblingImage(scope, 'nova-api', 'nova-compute'),
-              script: has(scope, 'knows whose disks there are') ? ownNodeScript + instancesScript : instancesScript,
-              ...(has(scope, 'knows whose disks there are')
-                ? { env: { CLOUD: `${scope.namespace}/${scope.name}` } }
-                : {}),
+              script: ownNodeScript + instancesScript,
+              env: { CLOUD: `${scope.namespace}/${scope.name}` },
               mounts: [{ at: state.at }],
             },
           ],
@@ -106,8 +103,8 @@ function programs<Spec extends NovaSpec>(scope: Scope<Spec>, ports: readonly num
 const state: NodeMount = { at: '/var/lib/nova', shared: true };
 
 /**
- * A node that is labelled for another cloud still has the disks of the last one's servers, and its compute's identity. Where
- * there is no mark yet, what is there is this cloud's: older versions made none.
+ * A node that is relabeled for another cloud still has the instance disks and the compute ID of the previous cloud. A marker
+ * file names that cloud. A node without the marker is assigned to this cloud.
  */
 export const ownNodeScript = `mark=/var/lib/nova/.openstack-cloud
 last=$(cat "$mark" 2>/dev/null || echo "$CLOUD")
@@ -160,14 +157,14 @@ function novaCompute(scope: Scope<NovaSpec>, [port]: readonly number[]): KollaPr
     files: [
       { key: 'nova-compute.conf', dest: '/etc/nova/nova.conf', owner: 'nova' },
       ...Object.entries(trusted).map(([dest, key]) => ({ key, dest, owner: 'nova' })),
-      ...(cleared?.files ?? []),
+      ...cleared.files,
     ],
     env: {
       // As its chassis is called in OVN; a port is bound where both say the same.
       OS_DEFAULT__HOST: { of: 'spec.nodeName' },
       OS_DEFAULT__MY_IP: { of: 'status.hostIP' },
       ...screenVariable(scope.cr.spec),
-      ...cleared?.env,
+      ...cleared.env,
     },
     privileged: true,
     mounts: common,

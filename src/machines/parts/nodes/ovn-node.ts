@@ -41,22 +41,18 @@ export function ovnNodeParts<Spec extends OvnSpec>(part: {
   /** The image that `spec.image` names. */
   readonly base: string;
   readonly southbound: (scope: Scope<Spec>) => string | undefined;
-  /** Whether that one asks who speaks to it. */
-  readonly isEncrypted: (scope: Scope<Spec>) => boolean;
   readonly unless: (scope: Scope<Spec>) => Unknown | undefined;
 }): Child<Spec>[] {
-  const { base, southbound, isEncrypted, unless } = part;
+  const { base, southbound, unless } = part;
   const image = (scope: Scope<Spec>, name: string): string => siblingImage(scope, base, name);
   const switching = (scope: Scope<Spec>): KollaProgram[] => [
     databaseServer(image(scope, 'openvswitch-db-server')),
     switchDaemon(image(scope, 'openvswitch-vswitchd')),
   ];
-  const controlling = (scope: Scope<Spec>): KollaProgram[] => [
-    controller(image(scope, 'ovn-controller'), isEncrypted(scope)),
-  ];
+  const controlling = (scope: Scope<Spec>): KollaProgram[] => [controller(image(scope, 'ovn-controller'))];
   const files = (scope: Scope<Spec>): Files => ({
     ...kollaFiles([...switching(scope), ...controlling(scope)]),
-    ...(isEncrypted(scope) ? credentialFiles(scope) : {}),
+    ...credentialFiles(scope),
   });
   const restartedBy = (programs: (scope: Scope<Spec>) => KollaProgram[]) => (scope: Scope<Spec>) =>
     sourceOf(scope, () => kollaFiles(programs(scope)));
@@ -214,7 +210,7 @@ function credentialFiles<Spec>(scope: Scope<Spec>): Files {
   return Object.fromEntries(credentials.map((key) => [key, [{ secret: transportOf(scope), key, as: 'pem' }]]));
 }
 
-function controller(image: string, isEncrypted: boolean): KollaProgram {
+function controller(image: string): KollaProgram {
   const at = '/etc/ovn';
   return {
     name: 'ovn-controller',
@@ -223,10 +219,10 @@ function controller(image: string, isEncrypted: boolean): KollaProgram {
       'ovn-controller',
       '-vconsole:info',
       '--pidfile=/run/ovn/ovn-controller.pid',
-      ...(isEncrypted ? shown(at) : []),
+      ...shown(at),
       openVSwitchDB.socket,
     ],
-    ...(isEncrypted ? { files: credentials.map((key) => ({ key, dest: `${at}/${key}`, owner: 'root' })) } : {}),
+    files: credentials.map((key) => ({ key, dest: `${at}/${key}`, owner: 'root' })),
     env: { OVN_RUNDIR: '/run/ovn' },
     mounts: [openVSwitchRun, { at: '/run/ovn', empty: true }],
     readiness: probe(['sh', '-c', 'ovn-appctl -t ovn-controller connection-status | grep -qx connected'], 5),

@@ -79,7 +79,7 @@ export function otherCatalog<Spec>(scope: Scope<Spec>): Lesson | undefined {
   const before = scope.record.answers['endpoint-create'];
   if (now === undefined || key === undefined || before === now) return undefined;
   const answers = { 'endpoint-create': now };
-  // Earlier versions did not note which one it was.
+  // Keystone reported no data ID when the Job completed, so there is nothing to compare with.
   if (before === undefined) return { answers };
   return { answers, jobs: { 'endpoint-create': outlive(key, jobOf(scope, 'endpoint-create')?.metadata.uid) } };
 }
@@ -149,11 +149,6 @@ def create():
         if found is None:
             sys.exit(f"Keystone has no role '{role}'")
         keystone.request("PUT", f"{roles}/{found['id']}")
-    for role in keystone.request("GET", roles)["roles"]:
-        # Earlier versions gave it to every service. Whatever else the user has, a person gave.
-        if role["name"] == "admin" and "admin" not in wanted["roles"]:
-            keystone.request("DELETE", f"{roles}/{role['id']}")
-            print("took the role admin from user", name)
     try:
         login(wanted["auth_url"], name, password, "service").get_token()
     except exceptions.Unauthorized:

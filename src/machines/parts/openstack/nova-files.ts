@@ -4,7 +4,6 @@ import type { Ini, Text } from '../../engine/text.ts';
 import { databaseFiles, databaseOf } from '../data/database.ts';
 import { forgetScript } from '../nodes/nova-hosts.ts';
 import { computeNodeFiles, libvirtSections, type NovaSpec } from '../nodes/nova-node.ts';
-import { has } from '../pods/template.ts';
 import { uwsgiFiles } from '../pods/uwsgi.ts';
 import { callTimeOuts } from '../time-outs.ts';
 import { apiOf, networkUrl, type PublicSpec } from './api.ts';
@@ -41,13 +40,11 @@ export function serverOf(id: 'api' | 'metadata'): string {
  * one. Where the catalog said who that is, whoever writes it would choose among the devices of all nodes.
  */
 function networkGiver<Spec extends FilesSpec>(scope: Scope<Spec>): Ini[string] {
-  if (!has(scope, 'asks no catalog for devices')) return {};
   return { endpoint_override: networkUrl(apiOf(scope, 'network')) };
 }
 
 /** There is none of them in this version, so that nobody answers. Nova reads the version from the URL of Cinder. */
-function otherGivers<Spec extends FilesSpec>(scope: Scope<Spec>): Ini {
-  if (!has(scope, 'asks no catalog for devices')) return {};
+function otherGivers(): Ini {
   const nobody = 'http://127.0.0.1:9';
   return {
     cinder: { endpoint_template: `${nobody}/v3` },
@@ -74,7 +71,7 @@ export function novaFiles<Spec extends FilesSpec>(scope: Scope<Spec>, entry: Cat
     placement: { ...login, ...internal },
     glance: { region_name: regionOf(scope), ...internal, ...trustOption(scope), ...callTimeOuts(scope, 15) },
     upgrade_levels: { compute: 'auto' },
-    ...otherGivers(scope),
+    ...otherGivers(),
     ...messagingSections(scope),
     ...commonSections,
   };

@@ -27,15 +27,15 @@ export function networkIn(name: string, object: KubeObject | undefined): Network
   return { ...(object?.['status'] as Partial<Network> | undefined), name };
 }
 
-/** Databases of an older version let everybody in, without TLS. */
-export function asksWho({ southboundDBAddresses = '' }: Network): boolean {
-  return southboundDBAddresses.startsWith('ssl:');
+/** The client certificate exists only after the OVNNetwork has started, so the configuration omits it until then. */
+function hasAddresses({ southboundDBAddresses }: Network): boolean {
+  return southboundDBAddresses !== undefined;
 }
 
 /** Of `[ovn]`: where these databases are, and who it is that asks. */
 export function ovnSection(network: Network, ...databases: readonly ('nb' | 'sb')[]): Ini[string] {
   const { northboundDBAddresses: nb = '', southboundDBAddresses: sb = '' } = network;
-  const shown = asksWho(network) ? Object.entries(credentials) : [];
+  const shown = hasAddresses(network) ? Object.entries(credentials) : [];
   const options = databases.flatMap((database) => [
     [`ovn_${database}_connection`, { nb, sb }[database]],
     ...shown.map(([option, key]) => [`ovn_${database}_${option}`, path(key)]),
@@ -45,12 +45,12 @@ export function ovnSection(network: Network, ...databases: readonly ('nb' | 'sb'
 
 /** Path → key of the Secret `-config`, of what those options name. */
 export function ovnPaths(network: Network): Readonly<Record<string, string>> {
-  if (!asksWho(network)) return {};
+  if (!hasAddresses(network)) return {};
   return Object.fromEntries(Object.values(credentials).map((key) => [path(key), file(key)]));
 }
 
 export function ovnFiles(network: Network): Files {
-  if (!asksWho(network)) return {};
+  if (!hasAddresses(network)) return {};
   const { name } = network;
   const secret = transportOf({ name });
   return Object.fromEntries(

@@ -3,7 +3,6 @@ import type { Files } from '../../engine/child.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import { directPod, little, type Program } from '../pods/pod-spec.ts';
 import { bin } from '../pods/program.ts';
-import { has } from '../pods/template.ts';
 import { networkIn, ovnFiles, ovnPaths, type Network } from './ovn-client.ts';
 
 /** There once OVN knows of it, in the memory that every container has. */
@@ -111,7 +110,7 @@ export function withChassis<Spec>(
   beside: Pick<Program, 'image' | 'user'>,
 ): V1PodSpec {
   const network = networkOfChassis(scope);
-  if (network === undefined || !has(scope, 'has a chassis that pretends')) return pod;
+  if (network === undefined) return pod;
   const shown = Object.entries(ovnPaths(network));
   const { containers } = directPod(scope, {
     ...beside,

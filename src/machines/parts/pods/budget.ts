@@ -6,8 +6,8 @@ import { besides, optional } from '../optional.ts';
 
 /**
  * Of several Pods of a workload without data, one at a time may be evicted, and one that does not work always; of a single
- * one there is none: it would only keep a node from being drained. Nothing waits for it: a service that runs is as done
- * without one, when a version that makes budgets takes it over.
+ * one there is none: it would only keep a node from being drained. The budget is non-blocking: the resource stays
+ * Ready while it is absent.
  */
 export function budget<Spec>(part: {
   /** The id of the workload. */

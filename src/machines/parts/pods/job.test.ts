@@ -18,7 +18,6 @@ import {
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import type { Finding } from '../../engine/child.ts';
-import { digestIn } from '../../engine/digest.ts';
 import { keyText } from '../../engine/ledger.ts';
 import { job } from './job.ts';
 
@@ -221,16 +220,6 @@ describe('a Job that succeeded', () => {
     const found = look({ record, objects: [ran], digest: otherDigest });
     expect(found).toMatchObject({ is: 'lost', reason: 'KeyChanged', message: mentioning('Job/a-sync', 'password') });
     expect(look({ record: done, objects: [ran], digest: otherDigest }).is).toBe('ready');
-  });
-
-  it('by a version whose digests were the same in every namespace is run again only for what changed since', () => {
-    const now = { digest: digestIn(digest, 'ns'), prove: digest };
-    expect(look({ ...now, record: done })).toMatchObject({
-      is: 'ready',
-      learned: { jobs: { sync: key('new', now.digest) } },
-    });
-    const other = { jobs: { sync: { image: 'new', password: digest('another one') } } };
-    expect(look({ ...now, record: other })).toMatchObject({ reason: 'NotRun', message: mentioning('password') });
   });
 });
 

@@ -13,7 +13,7 @@ import {
   type Lesson,
 } from '../../engine/ledger.ts';
 import { conflictWith, isOwn, metadataPatch, objectFor, selectorFor } from '../../engine/ownership.ts';
-import { childName, formerly, type Scope } from '../../engine/scope.ts';
+import { childName, type Scope } from '../../engine/scope.ts';
 import { differenceIn } from '../applied.ts';
 import { broughtBack } from '../restored.ts';
 import { patientVariables } from '../time-outs.ts';
@@ -159,8 +159,7 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
   const name = child.nameIn(scope);
   const by = { kind: 'Job', name };
   const recorded = scope.record.jobs[task.id];
-  const changed = (ran: Key, known?: Key): readonly string[] =>
-    changedTerms(ran, wanted, { formerly: () => formerKey(scope, task) ?? wanted, known });
+  const changed = (ran: Key, known?: Key): readonly string[] => changedTerms(ran, wanted, known);
   // mutation-site: job-not-rerun
   const holds = recorded !== undefined && !isOvertaken(recorded) && changed(recorded).length === 0;
   const live = jobOf(scope, task.id);
@@ -285,12 +284,6 @@ function runningSince<Spec>(
   };
 }
 
-/** What is wanted, as earlier versions said it. */
-function formerKey<Spec>(scope: Scope<Spec>, task: Task<Spec>): Key | undefined {
-  const key = task.key(formerly(scope));
-  return isBlocked(key) ? undefined : key;
-}
-
 /**
  * The Job, which is for something else than what is wanted, if it is ours. One that has ended on a database that was replaced
  * since says nothing about the one that is there.
@@ -328,10 +321,16 @@ function keptMetadata<Spec>(scope: Scope<Spec>, child: Child<Spec>, live: KubeOb
   if (live === undefined || live.metadata.deletionTimestamp !== undefined) return {};
   const object = objectFor(scope, child, child.id);
   if (!isOwn(live, object)) return {};
-  const why = differenceIn(live, object);
-  if (why === undefined) return {};
+  const difference = differenceIn(live, object);
+  if (difference === undefined) return {};
   const patch = metadataPatch(live, object);
-  const { due } = broughtBack(scope, live, { verb: 'patch', type: Builtin.Job, ref: refOf(live), patch, why });
+  const { due } = broughtBack(scope, live, {
+    verb: 'patch',
+    type: Builtin.Job,
+    ref: refOf(live),
+    patch,
+    ...difference,
+  });
   // A Job that did its work is done, whatever is written on it.
   return due === undefined ? {} : { due };
 }

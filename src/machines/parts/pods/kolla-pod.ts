@@ -29,8 +29,6 @@ export interface KollaFile {
   readonly key: string;
   readonly dest: string;
   readonly owner: string;
-  /** Pods from before there was such a file read the same list, and do not have it. */
-  readonly optional?: true;
 }
 
 /** A text, or what only the node knows. */
@@ -105,12 +103,11 @@ function configOf({ command, files = [], owned = {} }: KollaProgram): object {
   if (bad !== undefined) throw new Error(`'${bad}' is not one word to kolla_start`);
   return {
     command: command.join(' '),
-    config_files: files.map(({ key, dest, owner, optional }) => ({
+    config_files: files.map(({ key, dest, owner }) => ({
       source: `${configDirectory}/${key}`,
       dest,
       owner,
       perm: '0600',
-      optional,
     })),
     permissions: Object.entries(owned).map(([path, owner]) => ({ path, owner })),
   };
@@ -121,7 +118,7 @@ function running<Spec>(scope: Scope<Spec>, program: KollaProgram): V1Container {
     name: program.name,
     image: program.image,
     env: Object.entries({ KOLLA_CONFIG_STRATEGY: 'COPY_ALWAYS', ...program.env }).map(variable),
-    ...resourcesFor(scope, program),
+    ...resourcesFor(program),
     // It starts as the image says, becomes root by sudo, and writes into its own root: no more can be taken away.
     ...(program.privileged === true ? { securityContext: { privileged: true } } : {}),
     ...(program.readiness === undefined ? {} : { readinessProbe: program.readiness }),
@@ -143,7 +140,7 @@ function preparing<Spec>(
     image,
     command: ['sh', '-ec', script],
     env: Object.entries(env).map(variable),
-    ...resourcesFor(scope, { requests: little }),
+    ...resourcesFor({ requests: little }),
     securityContext: {
       runAsUser: 0,
       readOnlyRootFilesystem: true,

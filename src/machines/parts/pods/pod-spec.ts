@@ -13,7 +13,6 @@ import type { Scope } from '../../engine/scope.ts';
 import { releaseFor, releaseOfPeer, versionInTag, type Imaged } from '../data/releases.ts';
 import type { Quantity } from '../spec.ts';
 import { keepAlive } from '../time-outs.ts';
-import { has } from './template.ts';
 
 /** CPU and memory as users write them. */
 type Resources = Readonly<
@@ -89,7 +88,7 @@ export function directPod<Spec>(
             protocol: 'TCP',
           })),
         }),
-    ...resourcesFor(scope, program),
+    ...resourcesFor(program),
     ...(program.startup === undefined ? {} : { startupProbe: program.startup }),
     ...(program.readiness === undefined ? {} : { readinessProbe: program.readiness }),
     ...(program.liveness === undefined ? {} : { livenessProbe: program.liveness }),
@@ -160,12 +159,10 @@ const usual: Requests = { cpu: '50m', memory: '192Mi' };
  * What the resource says, and of that which it does not speak of what the program needs at rest: a container that asks for
  * nothing is the first to be evicted, and a namespace with a quota admits none. There is no limit by default.
  */
-export function resourcesFor<Spec>(
-  scope: Scope<Spec>,
-  { placement, requests }: Pick<Program, 'placement' | 'requests'>,
-): { resources?: V1ResourceRequirements } {
+export function resourcesFor({ placement, requests }: Pick<Program, 'placement' | 'requests'>): {
+  resources: V1ResourceRequirements;
+} {
   const given = placement?.resources === undefined ? undefined : inText(placement.resources);
-  if (!has(scope, 'requests')) return given === undefined ? {} : { resources: given };
   // With a limit alone, Kubernetes asks for as much.
   const unsaid = Object.entries({ ...usual, ...requests }).filter(
     ([name]) => given?.requests?.[name] === undefined && given?.limits?.[name] === undefined,

@@ -11,6 +11,8 @@ export interface Trouble {
   readonly since?: number | undefined;
   /** It has failed too often for anybody to wait for it. */
   readonly isHopeless?: boolean;
+  /** The container status messages that `message` quotes, unmodified. They may contain secrets. */
+  readonly quotes?: readonly (string | undefined)[];
 }
 
 interface PodStatus {
@@ -168,7 +170,13 @@ function troubleOf(pod: KubeObject): Trouble | undefined {
     const { waiting, terminated } = container.state ?? {};
     const last = container.lastState?.terminated;
     if (waiting?.reason === backOff && last === undefined)
-      return { reason: backOff, message: `${at}: ${backOff}${said(container, waiting.message)}`, by, since };
+      return {
+        reason: backOff,
+        message: `${at}: ${backOff}${said(container, waiting.message)}`,
+        quotes: [waiting.message],
+        by,
+        since,
+      };
     // The same in each of its phases: that it runs once more, and how long it waits this time, is no news.
     if (waiting?.reason === backOff || isDown(container, since)) return { ...again(at, container), by, since };
     if (waiting?.reason !== undefined && !['ContainerCreating', 'PodInitializing'].includes(waiting.reason)) {
@@ -176,12 +184,19 @@ function troubleOf(pod: KubeObject): Trouble | undefined {
       return {
         reason: waiting.reason,
         message: `${at}: ${waiting.reason}${said(container, waiting.message)}${before}`,
+        quotes: [waiting.message, last?.message],
         by,
         since,
       };
     }
     if (terminated !== undefined && terminated.exitCode !== 0) {
-      return { reason: terminated.reason ?? 'Error', message: `${at} ${ended(terminated)}`, by, since };
+      return {
+        reason: terminated.reason ?? 'Error',
+        message: `${at} ${ended(terminated)}`,
+        quotes: [terminated.message],
+        by,
+        since,
+      };
     }
   }
   if (status.phase === 'Failed') {
@@ -218,6 +233,7 @@ function again(at: string, { restartCount = 0, lastState }: ContainerStatus): Om
   return {
     reason,
     message: `${at}: ${reason}; it ${ended(last)}`,
+    quotes: [last.message],
     ...(restartCount < hopeless ? {} : { isHopeless: true }),
   };
 }

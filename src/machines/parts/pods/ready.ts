@@ -2,7 +2,6 @@ import type { Scope } from '../../engine/scope.ts';
 import { usesCluster } from '../availability.ts';
 import { nextProxy } from '../time-outs.ts';
 import type { Program } from './pod-spec.ts';
-import { has } from './template.ts';
 
 /** Where an application reads the way to its database. */
 export interface Asking {
@@ -23,7 +22,7 @@ export function asksDatabase({ readiness }: Pick<Program, 'readiness'>): Pick<Pr
   return { readiness: { ...readiness, httpGet, failureThreshold: 7 } };
 }
 
-/** uwsgi would have this application answer in the place of one that could not be loaded, whatever is asked. Pods of Glance from before know no uwsgi. */
+/** Exits if the service's application failed to load. Otherwise uwsgi would route all requests to the readiness application. */
 const guard = `
 try:
     import uwsgi
@@ -35,7 +34,7 @@ if uwsgi and uwsgi.opt['module'].decode().split(':')[0] not in sys.modules:
 
 /** A WSGI application, in Python: answers 204 while the database does, and tells the log when that changes. */
 export const readyScript = <Spec>(scope: Scope<Spec>, { conf, section = 'database' }: Asking): string => `import sys
-${has(scope, 'ends without its application') ? guard : ''}
+${guard}
 from oslo_config import cfg
 import sqlalchemy
 

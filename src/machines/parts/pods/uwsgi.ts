@@ -9,7 +9,6 @@ import type { Secured } from '../spec.ts';
 import { httpProbes, type Mount, type Program } from './pod-spec.ts';
 import { bin } from './program.ts';
 import { asksDatabase, readyPath, readyScript, type Asking } from './ready.ts';
-import { has } from './template.ts';
 
 interface Server extends Asking {
   readonly module: string;
@@ -41,7 +40,6 @@ export function uwsgiProgram<Spec>(
   const { directory, port, answers, ini: name = 'uwsgi.ini' } = part;
   const secret = childName(scope, 'config');
   const file = (each: string): Mount => ({ at: `${directory}/${each}`, secret, file: each });
-  const asks = has(scope, 'asks the database');
   const secured = scope.cr.spec as Secured;
   const isPlain = answersPlain(secured);
   const probes = httpProbes(isPlain ? port : tlsPort(port), answers.up, answers.alive, isPlain ? 'HTTP' : 'HTTPS');
@@ -52,16 +50,18 @@ export function uwsgiProgram<Spec>(
       bin('uwsgi'),
       '--ini',
       `${directory}/${name}`,
-      ...(asks ? [...beside, '--route', `^${readyPath}$ setapp:${readyPath}`] : []),
+      ...beside,
+      '--route',
+      `^${readyPath}$ setapp:${readyPath}`,
     ],
     ports: portsOf(secured, port),
     requests: shareOfApi(scope),
     // mutation-site: api-without-probes
     ...probes,
-    ...(asks ? asksDatabase(probes) : {}),
+    ...asksDatabase(probes),
     mounts: [
       file(name),
-      ...(asks ? [file('ready.py')] : []),
+      file('ready.py'),
       ...(secured.tls === undefined ? [] : [{ at: tlsDirectory, secret: apiCertificateOf(scope) }]),
     ],
   };

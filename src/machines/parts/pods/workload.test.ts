@@ -6,7 +6,6 @@ import { type Spec, scope, common, api, set, stored, up, once } from '../../../.
 import { type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import type { Child } from '../../engine/child.ts';
-import { digestIn } from '../../engine/digest.ts';
 import { daemonSet, deployment } from './workload.ts';
 
 describe('a Deployment', () => {
@@ -175,15 +174,6 @@ describe('a Deployment', () => {
     });
     expect(object).toMatchObject(mine(digest('config')));
     expect(look(kept, 'other').object).toMatchObject(mine(otherDigest('other')));
-  });
-
-  it('that an earlier version made keeps its Pods, and restarts them where their configuration changed meanwhile', () => {
-    const now = { digest: digestIn(digest, 'ns'), prove: digest };
-    const objects = [stored(api, {}, up)];
-    expect(api.look(scope({ ...now, objects })).due).toBeUndefined();
-    expect(api.look(scope({ ...now, objects, spec: { config: 'other' } })).due).toMatchObject({
-      object: { spec: { template: { metadata: { annotations: { [Annotation.config]: now.digest('other') } } } } },
-    });
   });
 
   it('lets a Pod that others call answer for a while when another takes its place, where one does', () => {

@@ -5,7 +5,7 @@ import { Annotation, Label, MANAGED_BY } from '../../engine/annotations.ts';
 import type { Child, Finding } from '../../engine/child.ts';
 import { isSameTerm } from '../../engine/ledger.ts';
 import { objectFor, selectorFor } from '../../engine/ownership.ts';
-import { formerly, type Scope } from '../../engine/scope.ts';
+import type { Scope } from '../../engine/scope.ts';
 import { applied, isLastApplied, type Judgement, type Unknown } from '../applied.ts';
 import { drained } from './drained.ts';
 import { apart } from './pod-spec.ts';
@@ -20,7 +20,6 @@ import {
   type Rollout,
   wantedReplicas,
 } from './rollout.ts';
-import { has, templateFor } from './template.ts';
 
 export interface WorkloadPart<Spec> {
   readonly id: string;
@@ -29,10 +28,7 @@ export interface WorkloadPart<Spec> {
   readonly unless?: (scope: Scope<Spec>) => Unknown | undefined;
   readonly image: (scope: Scope<Spec>) => string;
   readonly pod: (scope: Scope<Spec>) => V1PodSpec;
-  /**
-   * The digest of the configuration the Pods read only as they start: another one restarts them. Asked for Pods of an
-   * earlier version, too, as `pod` is: what files have gained since (`has`) is no other configuration to those.
-   */
+  /** The digest of the configuration that the Pods read at startup. A new digest restarts them. */
   readonly config?: (scope: Scope<Spec>) => string | undefined;
   /** What the resource is there for goes on without it. */
   readonly isAside?: true;
@@ -46,7 +42,7 @@ export interface Replicated<Spec> extends WorkloadPart<Spec> {
 export function deployment<Spec>(part: Replicated<Spec> & { readonly strategy?: 'Recreate' }): Child<Spec> {
   const spread = (scope: Scope<Spec>): V1PodSpec => ({
     // Two on one node would be lost with it.
-    ...(has(scope, 'is kept apart') ? apart(scope, part.id, 'Preferred') : {}),
+    ...apart(scope, part.id, 'Preferred'),
     ...part.pod(scope),
   });
   const pod = part.strategy === 'Recreate' ? spread : (scope: Scope<Spec>) => drained(scope, spread(scope));
@@ -125,15 +121,10 @@ function servingOf(
 function wanted<Spec>(scope: Scope<Spec>, self: Child<Spec>, part: WorkloadPart<Spec>, spec: object): KubeObject {
   const live = scope.lookup.get(self.type, { namespace: scope.namespace, name: self.nameIn(scope) });
   const labels = { ...selectorFor(scope, part.id), [Label.managedBy]: MANAGED_BY };
-  const { template, annotations } = templateFor(scope, live, (described) => {
-    const { ofPods, standsFor } = configOf(described, part, live, scope);
-    return {
-      template: { metadata: { labels, ...noting(ofPods) }, spec: part.pod(described) },
-      annotations: noting(standsFor).annotations ?? {},
-    };
-  });
+  const { ofPods, standsFor } = configOf(scope, part, live);
+  const template = { metadata: { labels, ...noting(ofPods) }, spec: part.pod(scope) };
   return {
-    ...objectFor(scope, self, part.id, annotations),
+    ...objectFor(scope, self, part.id, noting(standsFor).annotations),
     spec: { ...spec, selector: { matchLabels: selectorFor(scope, part.id) }, template },
   };
 }
@@ -149,24 +140,15 @@ interface Config {
 }
 
 /**
- * Digests made with another key cannot be compared: the Pods' own stays, so that a new key restarts nothing, and what it
- * stands for is noted beside it, so that the next change does. That of an earlier version is compared with what it would be.
+ * Digests made with different digest keys cannot be compared. After a key change the Pods keep their digest, so they do not
+ * restart. The workload records the equivalent new digest, so that the next configuration change is detected.
  */
-function configOf<Spec>(
-  scope: Scope<Spec>,
-  part: WorkloadPart<Spec>,
-  live: KubeObject | undefined,
-  newest: Scope<Spec>,
-): Config {
+function configOf<Spec>(scope: Scope<Spec>, part: WorkloadPart<Spec>, live: KubeObject | undefined): Config {
   const now = part.config?.(scope);
   const spec = live?.['spec'] as { template?: { metadata?: { annotations?: Record<string, string> } } } | undefined;
   const found = spec?.template?.metadata?.annotations?.[Annotation.config];
   if (now === undefined || found === undefined || found === now) return { ofPods: now };
-  // A version from before a file gained something keeps the digest that a later one gave, and makes Pods as old as it is.
-  if (scope !== newest && found === part.config?.(newest)) return { ofPods: found };
   if (!isSameTerm(found, now)) return { ofPods: now };
-  const former = part.config?.(formerly(scope));
-  if (found === former || !isSameTerm(found, former)) return { ofPods: found === former ? found : now };
   const noted = live?.metadata.annotations?.[Annotation.config] ?? now;
   return isSameTerm(noted, now) ? { ofPods: found, standsFor: now } : { ofPods: now };
 }

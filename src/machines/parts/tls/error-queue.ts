@@ -2,7 +2,6 @@ import type { Files } from '../../engine/child.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import type { KollaFile } from '../pods/kolla-pod.ts';
 import type { Mount } from '../pods/pod-spec.ts';
-import { has } from '../pods/template.ts';
 
 const file = 'sitecustomize.py';
 
@@ -38,14 +37,13 @@ interface Clearing {
   readonly files: readonly KollaFile[];
 }
 
-/** What a program of this service needs for Python to read that as it starts; undefined for Pods from before. */
-export function clearing<Spec>(scope: Scope<Spec>, service: string): Clearing | undefined {
-  if (!has(scope, 'clears errors of OpenSSL')) return undefined;
+/** The environment and files that make Python load the script when a program of this service starts. */
+export function clearing<Spec>(scope: Scope<Spec>, service: string): Clearing {
   const directory = `/etc/${service}`;
   const at = `${directory}/${file}`;
   return {
     env: { PYTHONPATH: directory },
     mounts: [{ at, secret: childName(scope, 'config'), file }],
-    files: [{ key: file, dest: at, owner: service, optional: true }],
+    files: [{ key: file, dest: at, owner: service }],
   };
 }
