@@ -92,7 +92,7 @@ it('lets every Pod reach what its configuration names, and no kind reach what no
         .map(({ to, port }) => edge(from, to, port)),
     ),
   );
-  // Metadata agents name no port; computes that pretend are none of this cloud; and RabbitMQ also listens without TLS.
+  // Metadata agents name no port, this cloud has no fake computes, and RabbitMQ also listens without TLS.
   const unnamed = [...edges].filter((one) => !used.has(one)).toSorted();
   const plain = ['a node', 'neutron', 'nova'].map((from) => `${from} → rabbitmq:5672`);
   expect(unnamed).toEqual(['a node → nova:8775', ...plain, 'nova → ovnnetwork:6642'].toSorted());
