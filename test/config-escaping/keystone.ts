@@ -45,9 +45,9 @@ export class Keystone {
     Object.assign(only(this.users, { name: 'admin', domain_id: 'default' }), { password });
     this.grants.add('admin/admin/admin');
     const { id } = only(this.services, { name: 'keystone', type: 'identity' });
-    for (const of of ['internal', 'public']) {
-      if (this.endpoints.some(({ service_id, interface: at }) => service_id === id && at === of)) continue;
-      this.#add(this.endpoints, { service_id: id, interface: of, region_id: region, url });
+    for (const name of ['internal', 'public']) {
+      if (this.endpoints.some(({ service_id, interface: at }) => service_id === id && at === name)) continue;
+      this.#add(this.endpoints, { service_id: id, interface: name, region_id: region, url });
     }
   }
 
