@@ -151,7 +151,7 @@ function wholeNumber(flag: string, text: string, least: number): number {
 /** With the registry, as the admission policy that reads the same list compares them. */
 function images(flag: string, text: string): string[] {
   const list = text.split(',').flatMap((each) => each.trim() || []);
-  const bad = list.find((each) => !/^([^/]*[.:][^/]*|localhost)(\/[^/\s]+)*$/.test(each));
+  const bad = list.find((each) => !/^([^/.:]*[.:][^/]*|localhost)(\/[^/\s]+)*$/.test(each));
   if (bad !== undefined)
     throw new Misuse(`${flag} wants images or what they begin with, such as quay.io/openstack.kolla, not '${bad}'`);
   return list;

@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { cliFor } from '../../test/support/cli.ts';
-import { isReady, namespace, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { isReady, keystoneStack, namespace, readyCloud, type TestCloud } from '../../test/support/cloud.ts';
 import { Builtin } from '../kube/object.ts';
+import type { Operator } from '../runtime/operator.ts';
 import type { Cli } from './cli.ts';
 import { run } from './run.ts';
 
-const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;
-
 let cloud: TestCloud;
+let operator: Operator;
 let out: string;
 let err: string;
 let asked: string[];
@@ -16,7 +16,7 @@ let answer: () => Promise<boolean>;
 let cli: Cli;
 
 beforeEach(async () => {
-  cloud = await testCloud();
+  cloud = await readyCloud(keystoneStack);
   answer = () => Promise.resolve(false);
   cli = cliFor({ client: cloud.admin, clock: cloud.clock, namespace }, (text) => void (out += text), {
     ask: (question) => {
@@ -25,11 +25,7 @@ beforeEach(async () => {
     },
     complain: (text) => void (err += text),
   });
-  await cloud.start();
-  for (const kind of resources) await cloud.apply(kind, kind.toLowerCase());
-  expect(await cloud.clock.until(() => resources.every((kind) => isReady(cloud.cr(kind, kind.toLowerCase()))))).toBe(
-    true,
-  );
+  operator = await cloud.start();
 });
 
 async function say(...args: string[]): Promise<number> {
@@ -40,7 +36,7 @@ async function say(...args: string[]): Promise<number> {
   return ended;
 }
 
-async function remove(kind: (typeof resources)[number]): Promise<void> {
+async function remove(kind: string): Promise<void> {
   const name = kind.toLowerCase();
   await cloud.admin.delete(cloud.typeOf(kind), { namespace, name });
   expect(await cloud.clock.until(() => cloud.cr(kind, name) === undefined)).toBe(true);
@@ -59,6 +55,8 @@ describe('kubectl openstack leftovers', () => {
     expect(out).toBe('nothing is left of resources that are gone\n');
     await remove('Keystone');
     await remove('MariaDB');
+    // A running operator would list every kind again hundreds of times in three days.
+    operator.kill();
     await cloud.clock.advance(3 * 86_400_000);
     expect(await say()).toBe(0);
     expect(out).toMatch(/^WAS OF +LEFT +SIZE +MADE +IN USE BY$/m);

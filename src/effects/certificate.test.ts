@@ -6,13 +6,14 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { systemRandom } from '../runtime/system.ts';
 import { seeded } from '../sandbox/test-world.ts';
 import { certificateFor, signingKey } from './certificate.ts';
 
+const seededRandom = seeded();
+
 function made() {
-  const key = signingKey(systemRandom);
-  const [ca, cert] = [certificateFor(key, 'authority', systemRandom), certificateFor(key, 'member', systemRandom)];
+  const key = signingKey(seededRandom);
+  const [ca, cert] = [certificateFor(key, 'authority', seededRandom), certificateFor(key, 'member', seededRandom)];
   return { key, ca, cert };
 }
 
@@ -49,7 +50,7 @@ describe('a certificate of members', () => {
   });
 
   it('is good for its names', () => {
-    const cert = certificateFor(signingKey(systemRandom), 'member', systemRandom, ['db.cloud.svc', 'a.example']);
+    const cert = certificateFor(signingKey(seededRandom), 'member', seededRandom, ['db.cloud.svc', 'a.example']);
     const read = new X509Certificate(cert);
     expect(read.subjectAltName).toBe('DNS:db.cloud.svc, DNS:a.example');
     expect([read.checkHost('db.cloud.svc'), read.checkHost('other.cloud.svc')]).toEqual(['db.cloud.svc', undefined]);
@@ -87,16 +88,16 @@ describe('a certificate of members', () => {
     openssl(...request, ...make);
     const read = (file: string): string => readFileSync(join(folder, file), 'utf8');
     const by = { certificate: read('ca.crt'), key: read('ca.key') };
-    const cert = certificateFor(signingKey(systemRandom), 'member', systemRandom, ['a.ns.svc'], by);
+    const cert = certificateFor(signingKey(seededRandom), 'member', seededRandom, ['a.ns.svc'], by);
     writeFileSync(join(folder, 'tls.crt'), cert);
     const strictly = ['verify', '-x509_strict', '-CAfile', 'ca.crt', '-verify_hostname'];
     expect(openssl(...strictly, 'a.ns.svc', 'tls.crt')).toBe('tls.crt: OK\n');
     expect(() => openssl(...strictly, 'b.ns.svc', 'tls.crt')).toThrow('hostname mismatch');
-    const stranger = { ...by, key: signingKey(systemRandom) };
-    expect(() => certificateFor(stranger.key, 'member', systemRandom, [], stranger)).toThrow(
+    const stranger = { ...by, key: signingKey(seededRandom) };
+    expect(() => certificateFor(stranger.key, 'member', seededRandom, [], stranger)).toThrow(
       'not that of its certificate',
     );
-    expect(() => certificateFor(by.key, 'member', systemRandom, [], { ...by, certificate: cert })).toThrow('CA:TRUE');
+    expect(() => certificateFor(by.key, 'member', seededRandom, [], { ...by, certificate: cert })).toThrow('CA:TRUE');
     rmSync(folder, { recursive: true });
   });
 

@@ -1,8 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { systemRandom } from '../runtime/system.ts';
 import { seeded } from '../sandbox/test-world.ts';
 import { fresh, rotated } from './material.ts';
+
+const seededRandom = seeded();
 
 const text = (base64: string | null | undefined): string => Buffer.from(base64 ?? '', 'base64').toString();
 const password = (length: number) => ({ password: { make: 'password', length } as const });
@@ -16,7 +17,7 @@ function patched(data: Record<string, string>, change: Record<string, string | n
 
 describe('a password', () => {
   it('has the length asked for, of letters and digits only, and is never the same twice', () => {
-    const made = Array.from({ length: 500 }, () => text(fresh(password(32), systemRandom)['password']));
+    const made = Array.from({ length: 500 }, () => text(fresh(password(32), seededRandom)['password']));
     for (const each of made) expect(each).toMatch(/^[A-Za-z0-9]{32}$/);
     expect(new Set(made).size).toBe(500);
   });
@@ -44,7 +45,7 @@ describe('a password', () => {
 describe('a key', () => {
   it('is as many bytes as asked for, in URL-safe base64 with padding', () => {
     for (const bytes of [16, 31, 32, 64]) {
-      const [made] = Object.values(fresh({ kek: { make: 'key', bytes } }, systemRandom));
+      const [made] = Object.values(fresh({ kek: { make: 'key', bytes } }, seededRandom));
       expect(text(made)).toMatch(/^[A-Za-z0-9_-]+={0,2}$/);
       expect(text(made).length % 4).toBe(0);
       expect(Buffer.from(text(made), 'base64url')).toHaveLength(bytes);
@@ -54,7 +55,7 @@ describe('a key', () => {
 
 describe('fernet keys', () => {
   it('are 32 bytes each in URL-safe base64, 0 staged and 1 primary', () => {
-    const data = fresh(fernet(3), systemRandom);
+    const data = fresh(fernet(3), seededRandom);
     expect(Object.keys(data).sort()).toEqual(['0', '1']);
     for (const key of Object.values(data)) {
       expect(text(key)).toMatch(/^[A-Za-z0-9_-]{43}=$/);
@@ -110,8 +111,8 @@ describe('fernet keys', () => {
 
 describe('rotated', () => {
   it.each([password(32), { key: { make: 'key', bytes: 32 } as const }])('makes another of %j', (keys) => {
-    const data = fresh(keys, systemRandom);
-    const next = rotated(keys, data, systemRandom);
+    const data = fresh(keys, seededRandom);
+    const next = rotated(keys, data, seededRandom);
     expect(Object.keys(next)).toEqual(Object.keys(data));
     expect(Object.values(next)).not.toEqual(Object.values(data));
   });

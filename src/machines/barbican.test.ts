@@ -1,14 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { isReady, testCloud, conditionOf } from '../../test/support/cloud.ts';
+import { conditionOf, isReady, keystoneStack, readyCloud } from '../../test/support/cloud.ts';
 import { Builtin } from '../kube/object.ts';
 import { recordAt } from '../sandbox/json.ts';
 
 async function upAndRunning() {
-  const cloud = await testCloud();
+  const cloud = await readyCloud([...keystoneStack, ['Barbican', 'barbican']]);
   const operator = await cloud.start();
-  for (const kind of ['MariaDB', 'Memcached', 'Keystone', 'Barbican']) await cloud.apply(kind, kind.toLowerCase());
   const ready = () => isReady(cloud.cr('Barbican', 'barbican'));
-  expect(await cloud.clock.until(ready, 600_000)).toBe(true);
   return { cloud, operator, ready };
 }
 

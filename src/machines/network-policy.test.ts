@@ -68,7 +68,7 @@ beforeAll(async () => {
   );
   operator.kill();
   cloud.world.stop();
-}, 120_000);
+});
 
 it('lets every Pod reach what its configuration names, and no kind reach what none of its Pods needs', () => {
   const used = new Set<string>();

@@ -19,7 +19,7 @@ it('an operator whose port is taken says so and ends: nobody could ask how it do
     writeFileSync(kubeconfig, JSON.stringify({ clusters, users, contexts, 'current-context': 's' }));
     const taken = ['--http-port', new URL(api.url).port, '--own-namespace', 'operator'];
     const operator = spawn(process.execPath, ['src/main.ts', '--kubeconfig', kubeconfig, ...taken], {
-      timeout: 60_000,
+      timeout: 40_000,
       killSignal: 'SIGKILL',
     });
     const [said, [code]] = await Promise.all([text(operator.stderr), once(operator, 'exit')]);

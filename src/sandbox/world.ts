@@ -1,7 +1,7 @@
 import type { KubeClient } from '../kube/client.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { DEFAULT_CLASS } from './api/admission.ts';
-import { SandboxApi, type SandboxOptions } from './api/api.ts';
+import { type ApiCopy, SandboxApi, type SandboxOptions } from './api/api.ts';
 import { clientFor, type ClientOptions } from './api/client.ts';
 import { startBudgets } from './controllers/budgets.ts';
 import { startDaemonSets } from './controllers/daemonset.ts';
@@ -19,7 +19,7 @@ import { startVolumes } from './controllers/volumes.ts';
 import { Faults } from './faults/faults.ts';
 import type { Behaviour } from './nodes/behaviour.ts';
 import { delayFrom, type Delays, INSTANT, REAL_LOOKING } from './nodes/delays.ts';
-import { Kubelet } from './nodes/kubelet.ts';
+import { Kubelet, type KubeletSnapshot } from './nodes/kubelet.ts';
 import { type Node, startNodes } from './nodes/nodes.ts';
 
 export interface WorldOptions extends SandboxOptions {
@@ -32,6 +32,12 @@ export interface WorldOptions extends SandboxOptions {
   behaviour?: (pod: KubeObject, ofNamespace?: Readonly<Record<string, string>>) => Behaviour;
 }
 
+/** The stored objects and running containers of a world. Contains no faults and no controller back-offs. */
+export interface WorldSnapshot {
+  readonly api: ApiCopy;
+  readonly kubelet: KubeletSnapshot;
+}
+
 /** A cluster in this process. */
 export interface World {
   readonly api: SandboxApi;
@@ -40,6 +46,9 @@ export interface World {
   readonly behave: (match: (pod: KubeObject) => boolean, behaviour: Behaviour) => () => void;
   /** What goes wrong on demand. */
   readonly faults: Faults;
+  readonly snapshot: () => WorldSnapshot;
+  /** Replaces all objects and containers with those of a snapshot. The clock must not be earlier than the snapshot. */
+  readonly restore: (snapshot: WorldSnapshot) => void;
   /** Ends every controller. Leaves no timer but those of open watches. */
   readonly stop: () => void;
 }
@@ -76,6 +85,11 @@ export function startWorld(options: WorldOptions): World {
     client: (clientOptions) => clientFor(api, clientOptions),
     behave: (match, behaviour) => kubelet.behave(match, behaviour),
     faults,
+    snapshot: () => ({ api: api.copy(), kubelet: kubelet.snapshot() }),
+    restore: (snapshot) => {
+      kubelet.restore(snapshot.kubelet);
+      api.putBack(snapshot.api);
+    },
     stop: () => {
       faults.end();
       running.forEach((controller) => controller.stop());

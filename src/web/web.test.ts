@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { keystoneStack, readyCloud, testCloud, type TestCloud } from '../../test/support/cloud.ts';
 import { openPages, statusUnless, type Pages } from '../../test/support/pages.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { kinds } from '../machines/index.ts';
@@ -12,17 +12,23 @@ let pages: Pages;
 let access: Access;
 const ask: Pages['ask'] = (path, init) => pages.ask(path, init);
 
-beforeEach(async () => {
-  cloud = await testCloud();
+async function open(next: TestCloud): Promise<void> {
+  cloud = next;
   const { view } = await cloud.start();
-  access = everybody;
   pages = await openPages(cloud, view, (request) => access(request));
+}
+
+beforeEach(async () => {
+  access = everybody;
+  await open(await testCloud());
 });
 afterEach(() => pages.close());
 
+/** Switches to a new cluster with a Ready Keystone. */
 async function bringUp(): Promise<void> {
-  for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(kind, kind.toLowerCase());
-  await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
+  await pages.close();
+  await open(await readyCloud(keystoneStack));
+  await cloud.clock.advance(0);
 }
 
 const keystone = '/instances/Keystone/default/keystone';

@@ -6,6 +6,7 @@ import { VirtualClock } from '../../src/kube/virtual-clock.ts';
 import { crdFor } from '../../src/machines/engine/documents/crd.ts';
 import type { Kind } from '../../src/machines/engine/kind.ts';
 import { GROUP, VERSION } from '../../src/machines/engine/resource.ts';
+import type { Settings } from '../../src/machines/engine/scope.ts';
 import { defaultSettings } from '../../src/machines/engine/settings.ts';
 import { kinds as allKinds } from '../../src/machines/index.ts';
 import { createOperator, type Operator, type OperatorOptions } from '../../src/runtime/operator.ts';
@@ -38,9 +39,80 @@ export async function testCloud(
   const random = seeded(options.seed ?? 1);
   const kinds = options.kinds ?? allKinds;
   const world = startWorld({ clock, random, ...options });
-  const admin = world.client({ manager: 'kubectl' });
+  const cloud = cloudIn(world, clock, random, kinds);
+  const { admin } = cloud;
   await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'operator' } });
-  for (const kind of kinds) await admin.create(Builtin.CustomResourceDefinition, crdFor(kind));
+  for (const kind of kinds) await admin.create(Builtin.CustomResourceDefinition, cachedCrdFor(kind));
+  return cloud;
+}
+
+const crds = new WeakMap<Kind, KubeObject>();
+
+function cachedCrdFor(kind: Kind): KubeObject {
+  const crd = crds.get(kind) ?? crdFor(kind);
+  crds.set(kind, crd);
+  return crd;
+}
+
+/** A custom resource to apply. */
+export type Manifest = readonly [kind: string, name: string, spec?: object | undefined];
+
+/** Keystone and its dependencies, with default specs. */
+export const keystoneStack: readonly Manifest[] = [
+  ['MariaDB', 'mariadb'],
+  ['Memcached', 'memcached'],
+  ['Keystone', 'keystone'],
+];
+
+/** Must be JSON, because the options are part of the cache key. */
+interface ReadyCloudOptions extends Pick<WorldOptions, 'nodes' | 'delays' | 'historyLength'> {
+  /** Settings of the operator that brings the resources up. */
+  readonly settings?: Settings;
+  /** Namespace of the resources. `TestCloud.apply`, `get` and `cr` always use `default`. */
+  readonly namespace?: string;
+}
+
+const snapshots = new Map<string, ReturnType<typeof bringUp>>();
+
+/**
+ * Returns a new cloud in which the resources have just become Ready. No operator is running in it: call `start`.
+ *
+ * The resources are brought up once per process and arguments. Every call, including the first, restores a snapshot of
+ * that cloud, so the result does not depend on the order of the tests. The snapshot has no watch history.
+ * Rejects if the resources are not Ready after one hour of virtual time.
+ */
+export async function readyCloud(resources: readonly Manifest[], options: ReadyCloudOptions = {}): Promise<TestCloud> {
+  const key = JSON.stringify([resources.map(([kind, name, spec = {}]) => [kind, name, spec]), options]);
+  const pending = snapshots.get(key) ?? bringUp(resources, options);
+  snapshots.set(key, pending);
+  const { snapshot, now } = await pending;
+  const clock = new VirtualClock(now);
+  // With the seed of the bring-up, a password that is wrongly generated again could equal the original.
+  const random = seeded(2);
+  const world = startWorld({ clock, random, ...options });
+  world.restore(snapshot);
+  return cloudIn(world, clock, random, allKinds);
+}
+
+async function bringUp(resources: readonly Manifest[], options: ReadyCloudOptions) {
+  const { settings = defaultSettings, namespace: target = namespace } = options;
+  const cloud = await testCloud(options);
+  const { admin, clock, world } = cloud;
+  if (target !== namespace)
+    await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: target } });
+  const operator = await cloud.start({ settings });
+  for (const [kind, name, spec] of resources) await cloud.apply(kind, name, spec, { namespace: target });
+  const isUp = await clock.until(() =>
+    resources.every(([kind, name]) => isReady(world.api.find(cloud.typeOf(kind), { namespace: target, name }))),
+  );
+  operator.kill();
+  world.stop();
+  if (!isUp) throw new Error(`the resources did not become Ready: ${JSON.stringify(resources)}`);
+  return { snapshot: world.snapshot(), now: clock.now() };
+}
+
+function cloudIn(world: World, clock: VirtualClock, random: Random, kinds: readonly Kind[]): TestCloud {
+  const admin = world.client({ manager: 'kubectl' });
   const typeOf = (name: string): ResourceType => {
     const kind = kinds.find((candidate) => candidate.declaration.kind === name);
     if (kind === undefined) throw new Error(`no kind ${name}`);

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
 import { defaultSettings } from '../../src/machines/engine/settings.ts';
-import { isReady, namespace, testCloud } from './cloud.ts';
+import { isReady, namespace, readyCloud, testCloud, type TestCloud } from './cloud.ts';
 
 const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;
 
@@ -10,15 +10,16 @@ export const at = (name: string) => ({ namespace, name });
 /** MariaDB, Memcached and Keystone, up, on virtual time; `before` what is there already. */
 export async function cloudWith(
   specs: Partial<Record<(typeof resources)[number], object>> = {},
-  before: (cloud: Awaited<ReturnType<typeof testCloud>>) => Promise<void> = () => Promise.resolve(),
+  before?: (cloud: TestCloud) => Promise<void>,
   settings = defaultSettings,
 ) {
-  const cloud = await testCloud();
-  await before(cloud);
+  const manifests = resources.map((kind) => [kind, kind.toLowerCase(), specs[kind]] as const);
+  const cloud = before === undefined ? await readyCloud(manifests, { settings }) : await testCloud();
+  await before?.(cloud);
   const operators = [await cloud.start({ settings })];
   const isUp = (): boolean => resources.every((kind) => isReady(cloud.cr(kind, kind.toLowerCase())));
   const apply = async (): Promise<void> => {
-    for (const kind of resources) await cloud.apply(kind, kind.toLowerCase(), specs[kind]);
+    for (const manifest of manifests) await cloud.apply(...manifest);
   };
   await apply();
   expect(await cloud.clock.until(isUp)).toBe(true);

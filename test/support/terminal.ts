@@ -1,5 +1,5 @@
 import { cliFor } from './cli.ts';
-import { isReady, testCloud, type TestCloud } from './cloud.ts';
+import { keystoneStack, readyCloud, testCloud, type TestCloud } from './cloud.ts';
 import { LeaderElector } from '../../src/runtime/lease.ts';
 import type { Cli } from '../../src/cli/cli.ts';
 import { run } from '../../src/cli/run.ts';
@@ -13,7 +13,11 @@ export let cli: Cli;
 
 /** Another cluster, and nothing said yet. */
 export async function openTerminal(options?: Parameters<typeof testCloud>[0]): Promise<void> {
-  cloud = await testCloud(options);
+  connectTo(await testCloud(options));
+}
+
+function connectTo(next: TestCloud): void {
+  cloud = next;
   [out, err] = ['', ''];
   cli = cliFor({ client: cloud.admin, clock: cloud.clock }, (text) => void (out += text), {
     connect: () => Promise.resolve({ client: cloud.admin, namespace: 'default' }),
@@ -60,9 +64,10 @@ export async function lead(): Promise<() => Promise<void>> {
   };
 }
 
+/** Switches to a new cluster with a Ready Keystone and a leading operator. Returns a function that stops the operator. */
 export async function bringUp(): Promise<() => Promise<void>> {
+  connectTo(await readyCloud(keystoneStack));
   const stop = await lead();
-  for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(kind, kind.toLowerCase());
-  await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
+  await cloud.clock.advance(0);
   return stop;
 }

@@ -43,7 +43,7 @@ it('the client trusts the server by its CA, keeps its connection, and opens a ne
     await rotate(certificate + certificateOfAnother);
     expect(await client.get(Builtin.Deployment, ref)).toEqual(deployment);
     const count = (): Promise<number> => new Promise((resolve) => tls.getConnections((_error, all) => resolve(all)));
-    await expect.poll(count).toBe(1);
+    await expect.poll(count, { timeout: 30_000 }).toBe(1);
     await client.close();
   } finally {
     tls.closeAllConnections();

@@ -2,6 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Answering, deployment, failure, json, ref } from '../../../test/support/answering.ts';
 import type { WatchEvent } from '../../kube/client.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { HttpKubeClient } from './client.ts';
 
 let api: Answering;
@@ -121,13 +122,21 @@ describe('HttpKubeClient, watch', () => {
   });
 
   it('may be silent for longer than a request may take, but must begin in that time', async () => {
-    const client = api.clientFor({ timeoutMs: 800 });
+    const clock = new VirtualClock();
+    const client = api.clientFor({ clock, timeoutMs: 800 });
+    let finish = (): void => {};
     api.answer = (_request, response) => {
-      response.writeHead(200).flushHeaders();
-      setTimeout(() => response.end(event('ADDED', '6')), 1_200);
+      response.write(event('ADDED', '6'));
+      finish = () => void response.end(event('MODIFIED', '7'));
     };
-    expect(await collect(client)).toEqual(['ADDED 6']);
-    api.answer = () => {};
+    const types: string[] = [];
+    for await (const { type } of client.watch(Builtin.Deployment, { resourceVersion: '5' })) {
+      types.push(type);
+      await clock.advance(1_200);
+      if (type === 'ADDED') finish();
+    }
+    expect(types).toEqual(['ADDED', 'MODIFIED']);
+    api.answer = () => void clock.advance(800);
     expect(await failure(collect(client))).toMatchObject({ reason: 'Timeout' });
   });
 

@@ -67,6 +67,7 @@ export interface Write extends Reading {
 export interface ApiCopy {
   readonly store: StoreCopy;
   readonly ownership: ReadonlyMap<string, Ownership>;
+  readonly serial: number;
 }
 
 /** What an apply sets, and who owns what once it is stored. */
@@ -110,15 +111,15 @@ export class SandboxApi {
   /** All of its state at this moment, for `putBack`. */
   copy(): ApiCopy {
     const ownership = new Map([...this.#ownership].map(([uid, each]) => [uid, each.copy()]));
-    return { store: this.store.copy(), ownership };
+    return { store: this.store.copy(), ownership, serial: this.#serial };
   }
 
   /**
-   * As if etcd were restored from a snapshot, and all of the control plane started anew: versions count on from that of the
-   * copy, watches break off, and whoever begins one at a version from before hears nothing until it is reached again. The
-   * controllers look at everything; what runs on nodes did not go back.
+   * Simulates an etcd restore. Resource versions continue from the copy, watches close, and the controllers reconcile
+   * every object. A watch from a later version receives nothing until that version is reached. Containers keep running.
    */
-  putBack({ store, ownership }: ApiCopy): void {
+  putBack({ store, ownership, serial }: ApiCopy): void {
+    this.#serial = Math.max(this.#serial, serial);
     for (const { definition } of this.registry.all())
       if (definition !== undefined) this.registry.unregister(definition);
     for (const { object } of store.objects)

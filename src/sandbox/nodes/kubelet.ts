@@ -21,6 +21,12 @@ interface PodRun {
   stopAt: number | undefined;
 }
 
+/** The containers of all nodes at one moment. Contains no faults and no rules from `behave`. */
+export interface KubeletSnapshot {
+  readonly pods: ReadonlyMap<string, PodRun>;
+  readonly addresses: number;
+}
+
 type Rule = (pod: KubeObject) => Behaviour | undefined;
 /** What a Pod does by itself, and by the annotations of its namespace. */
 type Usual = (pod: KubeObject, ofNamespace?: Readonly<Record<string, string>>) => Behaviour;
@@ -81,6 +87,16 @@ export class Kubelet {
       for (const key of this.#pods.keys()) this.#controller.add(key);
       for (const pod of this.#api.store.list(Builtin.Pod)) this.#controller.add(keyOf(pod));
     };
+  }
+
+  snapshot(): KubeletSnapshot {
+    return { pods: new Map([...this.#pods].map(([key, run]) => [key, copyRun(run)])), addresses: this.#addresses };
+  }
+
+  restore({ pods, addresses }: KubeletSnapshot): void {
+    this.#pods.clear();
+    for (const [key, run] of pods) this.#pods.set(key, copyRun(run));
+    this.#addresses = addresses;
   }
 
   stop(): void {
@@ -305,4 +321,9 @@ function shouldRestart(pod: KubeObject, run: Run): boolean {
 function isEqual(a: Behaviour, b: Behaviour): boolean {
   const keys = Object.keys({ ...a, ...b }) as (keyof Behaviour)[];
   return keys.every((key) => a[key] === b[key]);
+}
+
+function copyRun(run: PodRun): PodRun {
+  const copy = (container: Run): Run => ({ ...container });
+  return { ...run, init: run.init.map(copy), main: run.main.map(copy) };
 }

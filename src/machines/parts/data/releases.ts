@@ -93,7 +93,7 @@ export function releaseInTag(image = ''): string | undefined {
 
 /** `2025.1` of `…/mariadb-server:2025.1-ubuntu-noble`, `11.4` of `mariadb:11.4.2`: between others data may go back. */
 export function versionInTag(image: string): string | undefined {
-  return /:v?([0-9]+\.[0-9]+)[^/:]*$/.exec(image.split('@')[0] ?? '')?.[1];
+  return /:v?([0-9]+\.[0-9]+)(?:[^0-9/:][^/:]*)?$/.exec(image.split('@')[0] ?? '')?.[1];
 }
 
 /**
