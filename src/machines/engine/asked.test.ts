@@ -8,14 +8,14 @@ import { Annotation } from './annotations.ts';
 import { misread } from './asked.ts';
 
 it.each([
-  { name: 'paused', right: 'true', wrong: 'yes', fix: ['"true"'] },
-  { name: 'acceptData', right: 'f00-1=empty', wrong: 'true', fix: ['=restored', '=empty'] },
-  { name: 'adopt', right: 'Secret/a=1,Service/b=2', wrong: 'a-config', fix: ['kubectl openstack adopt'] },
-] as const)('somebody who writes $name=$wrong is told that it does nothing', ({ name, right, wrong, fix }) => {
+  { name: 'paused', right: 'true', wrong: 'yes', says: ['"true"'] },
+  { name: 'acceptData', right: 'f00-1=empty', wrong: 'true', says: ['=restored', '=empty'] },
+  { name: 'adopt', right: 'Secret/a=1,Service/b=2', wrong: 'a-config', says: ['kubectl openstack adopt'] },
+] as const)('somebody who writes $name=$wrong is told that it does nothing', ({ name, right, wrong, says }) => {
   const of = (value: string) => live(Builtin.Secret, 'a', { metadata: { annotations: { [Annotation[name]]: value } } });
   expect(misread(keystone, of(right))).toEqual([]);
   expect(misread(keystone, of(wrong))).toEqual([
-    { type: 'Warning', reason: 'AnnotationMisread', message: mentioning(Annotation[name], wrong, ...fix) },
+    { type: 'Warning', reason: 'AnnotationMisread', message: mentioning(Annotation[name], wrong, ...says) },
   ]);
 });
 

@@ -41,7 +41,7 @@ function begins(id: string): Finding {
   };
 }
 
-/** What becomes of each Job: `begins`, the Job that is taken away, or its reason and the other Job in its message. */
+/** The outcome for each Job: it begins, it deletes another Job, or it reports a reason and the Job that it waits for. */
 function outcomes(holds: Readonly<Record<string, Holds>>): string[] {
   const children = jobs(holds);
   const locks = new Locks(children, scope);
