@@ -1,6 +1,5 @@
 import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { Annotation, keptByOthers } from '../../src/machines/engine/annotations.ts';
-import type { Due } from '../../src/machines/engine/child.ts';
 import type { Digest } from '../../src/machines/engine/digest.ts';
 import { emptyLedger, type Ledger } from '../../src/machines/engine/ledger.ts';
 import { proofOf } from '../../src/machines/engine/proof.ts';
@@ -128,9 +127,4 @@ export function mariadbSaying(status: object, spec: object = {}): KubeObject {
     spec,
     status: { conditions: [{ type: 'Ready', status: 'True', observedGeneration: 1 }], ...status },
   };
-}
-
-/** True if `due` is an apply that reverts an external change. An apply of a new desired state does not mark the object. */
-export function revertsDrift(due: Due | undefined): boolean {
-  return due?.verb === 'apply' && due.object.metadata.annotations?.[Annotation.restored] !== undefined;
 }

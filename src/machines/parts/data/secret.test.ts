@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../test/support/messages.ts';
-import { digest, live, marksOf, now, otherDigest, revertsDrift, scopeWith } from '../../../../test/support/scope.ts';
+import { digest, live, marksOf, now, otherDigest, scopeWith } from '../../../../test/support/scope.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
-import type { Files } from '../../engine/child.ts';
+import type { Files, UpdateCause } from '../../engine/child.ts';
 import { databaseSecrets, generated, given, password } from './secret.ts';
 import { configFiles, contentDigest, sourceOf } from './config.ts';
 
@@ -302,22 +302,22 @@ describe('a Secret with configuration', () => {
     {
       what: 'a password in it changed',
       objects: () => [made({}, { password: digest('v2') }), rendered()],
-      isRepair: false,
+      cause: 'desiredState',
     },
     {
       what: 'somebody edited a file',
       objects: () => [made(), rendered({ digests: { 'a.conf': digest('edited') } })],
-      isRepair: true,
+      cause: undefined,
     },
     {
       what: 'somebody took a file away',
       objects: () => [made(), rendered({ digests: {} })],
-      isRepair: true,
+      cause: undefined,
     },
-  ])('is written again when $what', ({ objects, isRepair }) => {
+  ])('is written again when $what', ({ objects, cause }) => {
     const { due } = config.look(scope({ objects: objects() }));
     expect(due).toMatchObject({ verb: 'apply', files });
-    expect(revertsDrift(due)).toBe(isRepair);
+    expect((due as { cause?: UpdateCause }).cause).toBe(cause);
   });
 
   it('loses a file that somebody added, and is made anew where somebody made it immutable', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pod, revertsDrift } from '../../../../test/support/scope.ts';
+import { pod } from '../../../../test/support/scope.ts';
 import { scope, set, stored, up } from '../../../../test/support/some-workload.ts';
 import { Builtin } from '../../../kube/object.ts';
 
@@ -28,9 +28,7 @@ describe('a StatefulSet', () => {
   it('is applied again where what is wanted has changed: image, replicas or configuration', () => {
     const objects = [stored(set, {}, current)];
     for (const spec of [{ image: 'image:2' }, { replicas: 2 }, { config: 'other' }]) {
-      const { due } = set.look(scope({ objects, spec }));
-      expect(due?.verb).toBe('apply');
-      expect(revertsDrift(due)).toBe(false);
+      expect(set.look(scope({ objects, spec })).due).toMatchObject({ verb: 'apply', cause: 'desiredState' });
     }
     expect(set.look(scope({ objects })).due).toBeUndefined();
   });

@@ -1,7 +1,7 @@
 import type { V1DeploymentSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
 import { mentioning, numbersIn } from '../../../../test/support/messages.ts';
-import { digest, now, otherDigest, pod, revertsDrift } from '../../../../test/support/scope.ts';
+import { digest, now, otherDigest, pod } from '../../../../test/support/scope.ts';
 import { type Spec, scope, common, api, set, stored, up, once } from '../../../../test/support/some-workload.ts';
 import { type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
@@ -70,9 +70,8 @@ describe('a Deployment', () => {
     expect(found).toMatchObject({
       is: 'progressing',
       settled: false,
-      due: { verb: 'apply' },
+      due: { verb: 'apply', cause: 'desiredState' },
     });
-    expect(revertsDrift(found.due)).toBe(false);
   });
 
   it('tells of the Pod that cannot come up, or of what the controller says', () => {
@@ -149,7 +148,7 @@ describe('a Deployment', () => {
     (changed['spec'] as { replicas: number }).replicas = 7;
     const { due } = api.look(scope({ objects: [changed] }));
     expect(due).toMatchObject({ verb: 'apply', why: mentioning('spec.replicas', '7', '1') });
-    expect(revertsDrift(due)).toBe(true);
+    expect(due).not.toMatchObject({ cause: expect.anything() });
   });
 
   it('restarts its Pods for another configuration, and for no other digest key', () => {
