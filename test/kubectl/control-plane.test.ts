@@ -36,7 +36,7 @@ it('a newcomer sees a whole cloud come up, and which of its services holds it an
     expect(await k('wait', '--for=condition=Ready', 'oscp/cloud', timeoutFlag)).toContain('condition met');
     await sandbox.allReady();
     expect(JSON.parse(await plugin('status', '-o', 'json'))).toMatchObject({
-      items: Array(10).fill({ ready: 'True' }),
+      items: Array.from({ length: 10 }, () => ({ ready: 'True' })),
     });
     await sandbox.until('it counts them all', async () => / Ready +9\/9/.test(await k('get', 'oscp')));
     await sandbox.until('it says so', () => /\d s {2}[^\d/\n]*\b10\b.*Ready/.test(sandbox.output));

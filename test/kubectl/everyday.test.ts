@@ -56,13 +56,15 @@ it('describes, with conditions and Events', async () => {
 });
 
 it('has the plugin: kubectl openstack, with its exit codes', async () => {
-  expect(JSON.parse(await plugin('status', '-o', 'json'))).toMatchObject({ items: Array(3).fill({ ready: 'True' }) });
+  expect(JSON.parse(await plugin('status', '-o', 'json'))).toMatchObject({
+    items: Array.from({ length: 3 }, () => ({ ready: 'True' })),
+  });
   expect(JSON.parse(await plugin('why', 'keystone/keystone', '-o', 'json'))).toMatchObject({
     kind: 'Keystone',
     state: 'Ready',
   });
   expect(await plugin('trace', 'keystone/keystone')).toContain('   ✓ MariaDB/mariadb  Ready');
-  expect(await plugin('why', 'keystone/nobody')).toMatch(/error: .*nobody/);
+  expect(await plugin('why', 'keystone/missing')).toMatch(/error: .*missing/);
 });
 
 it('explains', async () => {
