@@ -240,7 +240,7 @@ export const operatorMutations: readonly Mutation[] = [
   {
     id: 'api-without-probes',
     description: 'An API Pod has no readiness probe and receives requests before it can serve them.',
-    edits: [{ before: '// mutation-site: api-without-probes', code: '...$PROBES, ...($$$),' }],
+    edits: [{ before: '// mutation-site: api-without-probes', code: '...$PROBES, ...$$$,' }],
   },
   {
     id: 'api-listens-on-loopback',

@@ -3,11 +3,8 @@ import { createVitest, type TestCase, type TestSpecification, type Vitest } from
 import { operatorMutations } from './operator-mutations.ts';
 import { Workspace } from './workspace.ts';
 
-/** The Vitest projects that the gate runs. */
-const gateProjects = /^(unit|sim|integration:.+|ui)$/;
-
 let workspace: Workspace;
-/** One instance runs all detecting tests, so that each module is transformed once. */
+/** One instance runs all detecting tests, so that the configuration and each global setup run once. */
 let vitest: Vitest;
 let testFiles: TestSpecification[];
 /** The project of the detecting test, for each detected mutation. */
@@ -18,7 +15,7 @@ beforeAll(async () => {
   workspace = new Workspace();
   // Tests read files relative to the working directory.
   process.chdir(workspace.root);
-  // A detecting test then runs with the same sample as in the gate.
+  // Only the gate's test files and samples are used, so the gate alone detects every mutation that passes here.
   vi.stubEnv('TEST_TIER', 'gate');
   vi.stubEnv('TEST_SEED', undefined);
   vitest = await createVitest({ watch: false, cache: false, includeTaskLocation: true, reporters: [{}] });
@@ -32,11 +29,9 @@ beforeAll(async () => {
 });
 
 afterAll(() => {
-  const byGate = detectedIn.filter((project) => gateProjects.test(project));
-  const projects = [...Map.groupBy(byGate, String)].map(([project, { length }]) => `${project}: ${length}`);
+  const projects = [...Map.groupBy(detectedIn, String)].map(([project, { length }]) => `${project}: ${length}`);
   console.log(
-    `Operator mutations: ${detectedIn.length} of ${operatorMutations.length} detected, ` +
-      `${byGate.length} by the gate alone (${projects.join(', ')}).`,
+    `Operator mutations: ${detectedIn.length} of ${operatorMutations.length} detected by the gate alone (${projects.join(', ')}).`,
   );
 });
 
@@ -45,9 +40,7 @@ it.for(operatorMutations.map((mutation) => [mutation.id, mutation] as const))('%
   const detector = await findDetector(mutation.id);
   expect(await runBaseline(detector), 'The detecting test must pass without the mutation').toEqual([]);
 
-  const invalidate = (): void => changes.forEach((_, path) => vitest.invalidateFile(path));
-  invalidate();
-  const errors = await workspace.withChanges(changes, () => run(detector)).finally(invalidate);
+  const errors = await workspace.withChanges(changes, () => run(detector));
 
   expect(errors, `The detecting test must fail on this bug: ${mutation.description}`).not.toEqual([]);
   const crashes = errors.filter(({ name }) => name !== 'AssertionError');
@@ -69,7 +62,7 @@ async function findDetector(id: string): Promise<TestSpecification> {
   const line = lines.find((candidate) => candidate > (marker?.line ?? 0));
   if (file === undefined || line === undefined || markers.length > 1) {
     throw new Error(
-      `Exactly one test must have the comment "// detects-mutation: ${id}" above it. ` +
+      `Exactly one test in the gate must have the comment "// detects-mutation: ${id}" above it. ` +
         `Found ${markers.length} such comments. See test/mutation/README.md.`,
     );
   }
