@@ -31,7 +31,7 @@ const unit: ProjectOptions[] = [
 const sim: ProjectOptions[] = [
   {
     name: 'sim',
-    include: ['test/**/*.sim.test.ts'],
+    include: ['{src,test}/**/*.sim.test.ts'],
     isolate: false,
     ...timeout(30),
   },

@@ -151,7 +151,7 @@ describe('kubectl openstack', () => {
     );
     cloud.world.faults.end('pod-crash:mariadb-server');
     await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
-    await cloud.clock.advance(6 * 3_600_000);
+    await cloud.clock.advance(1.25 * 3_600_000);
     await say('history', '--since', '12h', 'keystone');
     expect(out).toMatch(
       /Z \(\d+m\d+s\) +✕ Keystone\/keystone +Ready +Degraded +MariaDB\/mariadb was Degraded: StatefulSet/,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { conditionOf, testCloud } from '../../test/support/cloud.ts';
+import { conditionOf, readyCloud, testCloud } from '../../test/support/cloud.ts';
 import { at, cloudWith } from '../../test/support/keystone-cloud.ts';
 import { Builtin } from '../kube/object.ts';
 
@@ -111,12 +111,10 @@ describe('deleting a Keystone', () => {
 
 describe('deleting a control plane whose policy was Delete', () => {
   const up = async () => {
-    const cloud = await testCloud();
+    const spec = { ovnNetwork: {}, nova: { virtType: 'fake' }, deletionPolicy: 'Delete' };
+    const cloud = await readyCloud([['OpenStackControlPlane', 'cloud', spec]]);
     const operator = await cloud.start();
-    const of = { ovnNetwork: {}, nova: { virtType: 'fake' } };
-    await cloud.apply('OpenStackControlPlane', 'cloud', { ...of, deletionPolicy: 'Delete' });
-    const isUp = () => conditionOf(cloud.cr('OpenStackControlPlane', 'cloud'), 'Ready')?.status === 'True';
-    expect(await cloud.clock.until(isUp, 1_800_000)).toBe(true);
+    await cloud.clock.advance(0);
     const begun: string[] = [];
     cloud.world.api.store.subscribe(undefined, ({ type, object }) => {
       if (type === 'ADDED' && object.kind === 'Job') begun.push(object.metadata.name);

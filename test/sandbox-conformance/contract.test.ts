@@ -33,5 +33,4 @@ it.each(subjects.map((subject) => [subject.name, subject] as const))(
     expect(requests).toBeGreaterThan(0);
     expect(failures.slice(0, 20)).toEqual([]);
   },
-  60_000,
 );

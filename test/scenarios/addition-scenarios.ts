@@ -149,7 +149,7 @@ export function additionScenarios(
       scene = new Scene(bench, await bench.namespace());
       await scene.cloud();
       stranger = await scene.create('Service', 'stranger', { spec: { ports: [{ port: 1 }] } });
-    }, 240_000);
+    });
     afterAll(() => bench.end());
 
     /** As an editor does it: read, changed, written. */

@@ -3,6 +3,7 @@ import { isApiError } from '../../src/kube/errors.ts';
 import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import type { Clock } from '../../src/kube/ports.ts';
 import { kinds } from '../../src/machines/index.ts';
+import type { Manifest } from '../support/cloud.ts';
 
 /** How the Pods of one component behave until told otherwise. */
 export interface Fault {
@@ -18,6 +19,11 @@ export interface Bench {
   readonly clock: Clock;
   /** A new namespace for one scenario, or one of that name. */
   namespace(name?: string): Promise<string>;
+  /**
+   * Replaces the whole cluster with a snapshot in which the resources are Ready, and returns their namespace.
+   * Only the sandbox can do this.
+   */
+  restoreReady?(resources: readonly Manifest[]): Promise<string>;
   /** Waits for a condition; throws with a dump of the namespace after `seconds`. */
   until(what: string, namespace: string, holds: () => Promise<boolean>, seconds?: number): Promise<void>;
   /** Lets `seconds` pass. */
@@ -167,6 +173,15 @@ export class Scene {
   #ref(kind: string, name: string): { namespace?: string; name: string } {
     return typeOf(kind).namespaced ? { namespace: this.namespace, name } : { name };
   }
+}
+
+/** Returns a scene in which the resources are Ready. Scenes that were returned earlier must not be used afterwards. */
+export async function readyScene(bench: Bench, resources: readonly Manifest[]): Promise<Scene> {
+  if (bench.restoreReady !== undefined) return new Scene(bench, await bench.restoreReady(resources));
+  const scene = new Scene(bench, await bench.namespace());
+  for (const [kind, name, spec = {}] of resources) await scene.create(kind, name, { spec });
+  for (const [kind, name] of resources) await scene.ready(kind, name, 300);
+  return scene;
 }
 
 interface Seen {

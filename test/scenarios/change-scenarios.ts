@@ -3,7 +3,11 @@ import { at, type Scene } from './bench.ts';
 import { testsFor, type Selection } from './selection.ts';
 
 /** What follows from another spec, or a rotation, and what does not. */
-export function changeScenarios(scene: () => Promise<Scene>, selection: Selection): void {
+export function changeScenarios(
+  scene: () => Promise<Scene>,
+  keystoneScene: () => Promise<Scene>,
+  selection: Selection,
+): void {
   const { it, itInSample } = testsFor(selection);
   describe('change', () => {
     const changed = (before: Record<string, string | undefined>, after: Record<string, string | undefined>) =>
@@ -16,8 +20,7 @@ export function changeScenarios(scene: () => Promise<Scene>, selection: Selectio
         .sort();
 
     itInSample('reruns only the schema Job for a new image, and then rolls out the API', async () => {
-      const it = await scene();
-      await it.cloud();
+      const it = await keystoneScene();
       const jobs = await it.jobs();
       await it.patch('Keystone', 'keystone', { spec: { image: 'quay.io/openstack.kolla/keystone:2026.1-next' } });
       await it.ready('Keystone', 'keystone');
@@ -27,8 +30,7 @@ export function changeScenarios(scene: () => Promise<Scene>, selection: Selectio
     });
 
     it('runs no Job for replicas, resources or a setting, and restarts Pods for the setting only', async () => {
-      const it = await scene();
-      await it.cloud();
+      const it = await keystoneScene();
       const jobs = await it.jobs();
       const pods = await podOf(it, 'api');
       await it.patch('Keystone', 'keystone', { spec: { replicas: 3 } });
@@ -69,8 +71,7 @@ export function changeScenarios(scene: () => Promise<Scene>, selection: Selectio
     });
 
     it('refuses a release that it does not know, leaves the API as it is, and goes on when that is taken back', async () => {
-      const it = await scene();
-      await it.cloud();
+      const it = await keystoneScene();
       const before = at(await it.need('Deployment', 'keystone-api'), 'spec');
       await it.patch('Keystone', 'keystone', { spec: { image: 'quay.io/openstack.kolla/keystone:2024.1' } });
       await it.says('Keystone', 'keystone', 'Stalled', 'True', 'ReleaseRefused', '2024.1');
@@ -80,8 +81,7 @@ export function changeScenarios(scene: () => Promise<Scene>, selection: Selectio
     });
 
     it('changes nothing while paused, and catches up after', async () => {
-      const it = await scene();
-      await it.cloud();
+      const it = await keystoneScene();
       await it.patch('Keystone', 'keystone', {
         metadata: { annotations: { 'openstack.k8s.io/paused': 'true' } },
         spec: { replicas: 2 },
@@ -98,8 +98,7 @@ export function changeScenarios(scene: () => Promise<Scene>, selection: Selectio
     });
 
     it('rotates what it is asked to, once for each nonce', async () => {
-      const it = await scene();
-      await it.cloud();
+      const it = await keystoneScene();
       const before = await it.generated();
       await it.patch('Keystone', 'keystone', {
         metadata: { annotations: { 'openstack.k8s.io/rotate': 'fernet-keys=1' } },

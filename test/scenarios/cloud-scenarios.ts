@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { kinds } from '../../src/machines/index.ts';
-import { at, conditionOf, Scene, type Bench } from './bench.ts';
+import { at, conditionOf, readyScene, Scene, type Bench } from './bench.ts';
 import { minimal, phases, childKinds, ready, ours, debug, label, version } from './cloud-scene.ts';
 import { problemsOf } from './pods.ts';
 import { isTold, secretsOf } from './secrets.ts';
@@ -13,9 +13,9 @@ export function cloudScenarios(
   selection: Selection = 'all',
 ): void {
   const { it, itInSample } = testsFor(selection);
-  describe(name, { timeout: 300_000 }, () => {
+  describe(name, () => {
     let bench: Awaited<ReturnType<typeof open>>;
-    beforeAll(async () => void (bench = await open()), 120_000);
+    beforeAll(async () => void (bench = await open()));
     afterAll(() => bench.end());
 
     const cloud = async (spec: object = {}, name = 'cloud'): Promise<Scene> => {
@@ -23,6 +23,8 @@ export function cloudScenarios(
       await it.create('OpenStackControlPlane', name, { spec: { ...minimal, ...spec } });
       return it;
     };
+    const readyControlPlane = (spec: object = {}): Promise<Scene> =>
+      readyScene(bench, [['OpenStackControlPlane', 'cloud', { ...minimal, ...spec }]]);
 
     it('comes up phase by phase: no resource before all of the phase before have been Ready', async () => {
       const it = await cloud();
@@ -49,8 +51,7 @@ export function cloudScenarios(
     });
 
     it('makes only Pods whose every Secret, key, claim and account exists, and that are restricted', async () => {
-      const it = await cloud();
-      await ready(it);
+      const it = await readyControlPlane();
       const pods = await it.list('Pod');
       expect(pods.length).toBeGreaterThanOrEqual(30);
       const problems = await Promise.all(pods.map((pod) => problemsOf(pod, (kind, of) => it.get(kind, of))));
@@ -58,8 +59,7 @@ export function cloudScenarios(
     });
 
     it('tells no password in any object but Secrets, in no Event, no line of its log and no metric', async () => {
-      const it = await cloud();
-      await ready(it);
+      const it = await readyControlPlane();
       const secrets = secretsOf(await it.list('Secret'));
       expect(secrets.length).toBeGreaterThanOrEqual(20);
       const everything = await Promise.all(
@@ -92,8 +92,7 @@ export function cloudScenarios(
     });
 
     it('repairs every child that is edited or deleted, without running a Job or making a password anew', async () => {
-      const it = await cloud();
-      await ready(it);
+      const it = await readyControlPlane();
       const [jobs, secrets] = [await it.jobs(), await it.generated()];
       const victims = await ours(it, 'Service', 'Deployment', 'StatefulSet');
       expect(victims.length).toBeGreaterThanOrEqual(25);
@@ -126,8 +125,7 @@ export function cloudScenarios(
     });
 
     it('takes away what somebody adds to a resource that it made, and what has come of it', async () => {
-      const it = await cloud();
-      await ready(it);
+      const it = await readyControlPlane();
       const { spec } = await it.need('Memcached', 'cloud-memcached');
       const { spec: workload } = await it.need('Deployment', 'cloud-memcached');
       const added = { image: 'quay.io/openstack.kolla/another:2026.1', nodeSelector: { nobody: 'here' } };
@@ -151,8 +149,7 @@ export function cloudScenarios(
     });
 
     it('leaves it to others how many there are of what it does not say, and lets a node be drained all the same', async () => {
-      const it = await cloud({ placement: { replicas: 1 } });
-      await ready(it);
+      const it = await readyControlPlane({ placement: { replicas: 1 } });
       const [jobs, budgets] = [await it.jobs(), await it.list('PodDisruptionBudget')];
       expect(budgets).toEqual([]);
       for (const kind of ['Keystone', 'Placement'])
@@ -177,8 +174,7 @@ export function cloudScenarios(
     });
 
     it('makes a resource again that somebody deleted, with its data, and runs nothing', async () => {
-      const it = await cloud();
-      await ready(it);
+      const it = await readyControlPlane();
       const secrets = await it.generated();
       const before = (await it.need('Nova', 'cloud-nova')).metadata.uid;
       await it.delete('Nova', 'cloud-nova');
@@ -192,8 +188,7 @@ export function cloudScenarios(
     });
 
     it('runs nothing again when every status is lost, and every Job, and the operator is killed', async () => {
-      const it = await cloud();
-      await ready(it);
+      const it = await readyControlPlane();
       const secrets = await it.generated();
       const uuid = at(await it.need('Nova', 'cloud-nova'), 'status.cellUUID');
       for (const { metadata } of await it.list('Job')) await it.delete('Job', metadata.name);
@@ -286,8 +281,7 @@ export function cloudScenarios(
     });
 
     it('maps a compute that is added before it is Ready again, and has Nova forget one that is taken away', async () => {
-      const it = await cloud();
-      await ready(it);
+      const it = await readyControlPlane();
       const before = await it.jobs();
       const say = (computeReplicas: number) =>
         it.patch('OpenStackControlPlane', 'cloud', { spec: { nova: { computeReplicas } } });
@@ -339,8 +333,7 @@ export function cloudScenarios(
     });
 
     itInSample('goes in the reverse of its order and leaves nothing with Delete', async () => {
-      const it = await cloud({ deletionPolicy: 'Delete' });
-      await ready(it);
+      const it = await readyControlPlane({ deletionPolicy: 'Delete' });
       await bench.fault(it.namespace, 'endpoint-remove', { hang: true });
       await it.delete('OpenStackControlPlane', 'cloud');
       await it.says('OpenStackControlPlane', 'cloud', 'Ready', 'Terminating');
@@ -354,8 +347,7 @@ export function cloudScenarios(
     });
 
     it('leaves data with Retain, and a new one of its name takes it back', async () => {
-      const it = await cloud();
-      await ready(it);
+      const it = await readyControlPlane();
       const secrets = await it.generated();
       const claims = (await it.list('PersistentVolumeClaim')).map(({ metadata }) => metadata.uid).sort();
       await it.delete('OpenStackControlPlane', 'cloud');

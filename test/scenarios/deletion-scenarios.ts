@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
-import { conditionOf, Scene, type Bench } from './bench.ts';
+import { conditionOf, readyScene, Scene, type Bench } from './bench.ts';
 import { applyDefinitions, deleteDefinitions, forceDefinitions, orNone, uninstall } from './deletion-hands.ts';
 import type { Selection } from './selection.ts';
 
@@ -114,20 +114,19 @@ export function deletionScenarios(
   open: () => Promise<Bench & { end(): void | Promise<void> }>,
   { isConcurrent = false, selection = 'all' }: { readonly isConcurrent?: boolean; readonly selection?: Selection } = {},
 ): void {
-  describe(name, { timeout: 240_000 }, () => {
+  describe(name, () => {
     let bench: Awaited<ReturnType<typeof open>>;
-    beforeAll(async () => void (bench = await open()), 120_000);
+    beforeAll(async () => void (bench = await open()));
     afterAll(async () => {
       // What a row that failed has left ending must not hold up other suites.
       await forceDefinitions(bench);
       await bench.end();
-    }, 120_000);
+    });
 
     const side = async (policy: Policy): Promise<Side> => {
       const scene = new Scene(bench, await bench.namespace());
       for (const kind of resources) await scene.create(kind, kind.toLowerCase(), specOf(policy));
-      await ready(scene);
-      return { scene, policy, before: await standing(scene) };
+      return sideIn(scene, policy);
     };
     const test = isConcurrent ? it.concurrent : it;
 
@@ -136,7 +135,8 @@ export function deletionScenarios(
       const selected = selection === 'all' ? policies : (['Delete'] as const);
       const cells = local.flatMap((row) => selected.map((policy) => ({ ...row, row, policy })));
       test.each(cells)('$how with $policy leave what the table says, and take it back', async ({ row, policy }) => {
-        const one = await side(policy);
+        const manifests = resources.map((kind) => [kind, kind.toLowerCase(), { deletionPolicy: policy }] as const);
+        const one = await sideIn(await readyScene(bench, manifests), policy);
         await row.act(one.scene);
         await isLeft(row, one);
         await row.mend?.(one.scene);
@@ -162,6 +162,11 @@ interface Side {
   readonly scene: Scene;
   readonly policy: Policy;
   readonly before: Standing;
+}
+
+async function sideIn(scene: Scene, policy: Policy): Promise<Side> {
+  await ready(scene);
+  return { scene, policy, before: await standing(scene) };
 }
 
 function specOf(policy: Policy): object {

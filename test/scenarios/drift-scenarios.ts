@@ -3,7 +3,11 @@ import { at, keystoneJobs, type Scene } from './bench.ts';
 import { testsFor, type Selection } from './selection.ts';
 
 /** What others edit or delete is brought back. */
-export function driftScenarios(scene: () => Promise<Scene>, selection: Selection): void {
+export function driftScenarios(
+  scene: () => Promise<Scene>,
+  keystoneScene: () => Promise<Scene>,
+  selection: Selection,
+): void {
   const { it, itInSample } = testsFor(selection);
   describe('drift', () => {
     const damages: {
@@ -93,8 +97,7 @@ export function driftScenarios(scene: () => Promise<Scene>, selection: Selection
     ];
 
     itInSample('repairs deleted and edited objects without rerunning a Job or regenerating a key', async () => {
-      const it = await scene();
-      await it.cloud();
+      const it = await keystoneScene();
       const jobs = await it.jobs();
       const secrets = await it.generated();
       for (const { what, harm, repaired } of damages) {
@@ -108,8 +111,7 @@ export function driftScenarios(scene: () => Promise<Scene>, selection: Selection
     });
 
     it('repairs the image of a Deployment and ends Ready', async () => {
-      const it = await scene();
-      await it.cloud();
+      const it = await keystoneScene();
       const live = await it.need('Deployment', 'keystone-api');
       const template = at(live, 'spec.template') as { spec: { containers: { image: string }[] } };
       const image = template.spec.containers[0]?.image;
@@ -128,8 +130,7 @@ export function driftScenarios(scene: () => Promise<Scene>, selection: Selection
     });
 
     it.each(['status', 'jobs', 'both'] as const)('runs nothing again when this is deleted: %s', async (what) => {
-      const it = await scene();
-      await it.cloud();
+      const it = await keystoneScene();
       const before = await it.jobs();
       const secrets = await it.generated();
       if (what !== 'status') for (const job of keystoneJobs) await it.delete('Job', job);
@@ -152,8 +153,7 @@ export function driftScenarios(scene: () => Promise<Scene>, selection: Selection
     });
 
     it('makes a lost database password anew and gives it to the database, and stalls on a lost token key', async () => {
-      const it = await scene();
-      await it.cloud();
+      const it = await keystoneScene();
       const jobs = await it.jobs();
       await it.delete('Secret', 'keystone-db-password');
       await it.until(

@@ -1,15 +1,16 @@
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject, type ObjectRef } from '../../src/kube/object.ts';
 import type { Operator } from '../../src/runtime/operator.ts';
-import { testCloud } from '../support/cloud.ts';
+import { readyCloud, testCloud } from '../support/cloud.ts';
 import type { Bench, Fault } from './bench.ts';
 
 /** As many as a cluster of three members wants. */
 const nodes = ['a', 'b', 'c'].map((name) => ({ name }));
+const worldOptions = { historyLength: 1_000_000, nodes };
 
 /** The scenarios' cluster in this process, on virtual time. */
 export async function sandboxBench(): Promise<Bench & { end(): void }> {
-  const cloud = await testCloud({ historyLength: 1_000_000, nodes });
+  let cloud = await testCloud(worldOptions);
   const writes = new Map<string, string[]>();
   const faults = new Map<string, () => void>();
   let operator: Operator;
@@ -17,20 +18,38 @@ export async function sandboxBench(): Promise<Bench & { end(): void }> {
   const start = async (): Promise<void> => {
     operator = await cloud.start({ client: recording(cloud.world.client({ watchLagMs: 1 }), writes) });
   };
+  const end = (): void => {
+    operator.kill();
+    cloud.world.stop();
+  };
   await start();
   return {
-    client: cloud.admin,
-    clock: cloud.clock,
+    get client() {
+      return cloud.admin;
+    },
+    get clock() {
+      return cloud.clock;
+    },
+    restoreReady: async (resources) => {
+      const namespace = 'restored';
+      end();
+      writes.clear();
+      faults.clear();
+      cloud = await readyCloud(resources, { ...worldOptions, namespace });
+      await start();
+      await cloud.clock.advance(0);
+      return namespace;
+    },
     namespace: async (name = `scene-${(names += 1)}`) => {
       await cloud.admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
       return name;
     },
     until: async (what, namespace, holds, seconds = 120) => {
-      const end = cloud.clock.monotonic() + seconds * 1000;
+      const deadline = cloud.clock.monotonic() + seconds * 1000;
       for (;;) {
         await cloud.clock.advance(0);
         if (await holds()) return;
-        if (cloud.clock.monotonic() >= end)
+        if (cloud.clock.monotonic() >= deadline)
           throw new Error(
             `${what}: not within ${seconds} s\n${dump(cloud.world.api.store.contents(namespace).map(({ object }) => object))}`,
           );
@@ -55,10 +74,7 @@ export async function sandboxBench(): Promise<Bench & { end(): void }> {
     },
     removeOperator: () => operator.stop(),
     installOperator: start,
-    end: () => {
-      operator.kill();
-      cloud.world.stop();
-    },
+    end,
   };
 }
 

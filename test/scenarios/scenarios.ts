@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { at, conditionOf, keystoneJobs, Scene, type Bench } from './bench.ts';
+import { keystoneStack } from '../support/cloud.ts';
+import { at, conditionOf, keystoneJobs, readyScene, Scene, type Bench } from './bench.ts';
 import { changeScenarios } from './change-scenarios.ts';
 import { driftScenarios } from './drift-scenarios.ts';
 import { problemsOf } from './pods.ts';
@@ -27,9 +28,10 @@ export function scenarios(
   const { it, itInSample } = testsFor(selection);
   describe(name, () => {
     let bench: Awaited<ReturnType<typeof open>>;
-    beforeAll(async () => void (bench = await open()), 120_000);
+    beforeAll(async () => void (bench = await open()));
     afterAll(() => bench.end());
     const scene = async (): Promise<Scene> => new Scene(bench, await bench.namespace());
+    const keystoneScene = (): Promise<Scene> => readyScene(bench, keystoneStack);
 
     describe('bring-up', () => {
       itInSample('creates the documented objects for a MariaDB, a Memcached and a Keystone', async () => {
@@ -118,12 +120,11 @@ export function scenarios(
             (await Promise.all(pods.map((pod) => problemsOf(pod, (kind, of) => it.get(kind, of))))).flat(),
           ).toEqual([]);
         },
-        240_000,
       );
     });
 
-    driftScenarios(scene, selection);
-    changeScenarios(scene, selection);
+    driftScenarios(scene, keystoneScene, selection);
+    changeScenarios(scene, keystoneScene, selection);
 
     describe('failure', () => {
       itInSample('reports the exit code and the redacted log of a failed Job, and then recovers', async () => {

@@ -1,22 +1,24 @@
-import { afterEach, beforeEach, expect, it } from 'vitest';
-import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../../../test/support/cloud.ts';
+import { afterEach, expect, it } from 'vitest';
+import { conditionOf, isReady, namespace, readyCloud, type TestCloud } from '../../../../test/support/cloud.ts';
 import { Builtin, type ResourceType } from '../../../kube/object.ts';
 import type { Operator } from '../../../runtime/operator.ts';
 import { Annotation } from '../../engine/annotations.ts';
 
 let cloud: TestCloud;
 let operator: Operator;
-beforeEach(async () => {
-  cloud = await testCloud();
-  operator = await cloud.start();
-});
 afterEach(() => {
   operator.kill();
   cloud.world.stop();
 });
 
-const write = (more: object = { leastPrivilege: true }) =>
-  cloud.apply('OpenStackControlPlane', 'c', { ovnNetwork: {}, nova: { virtType: 'fake' }, ...more });
+const specWith = (more: object = { leastPrivilege: true }) => ({ ovnNetwork: {}, nova: { virtType: 'fake' }, ...more });
+const write = (more?: object) => cloud.apply('OpenStackControlPlane', 'c', specWith(more));
+
+async function startReady(more?: object): Promise<void> {
+  cloud = await readyCloud([['OpenStackControlPlane', 'c', specWith(more)]]);
+  operator = await cloud.start();
+}
+
 const whole = () => cloud.cr('OpenStackControlPlane', 'c');
 const why = () => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.message ?? '';
 const all = (type: ResourceType) => cloud.world.api.store.list(type, namespace);
@@ -42,8 +44,7 @@ async function until(holds: () => boolean): Promise<void> {
 const ready = () => until(() => isReady(whole()) && isReady(cloud.cr('Nova', 'c-nova')));
 
 it('a cloud that runs gives up the passwords of administrator and users, and takes them again when told', async () => {
-  await write({});
-  await ready();
+  await startReady({});
   const has = (): boolean[] =>
     ['c-rabbitmq-credentials', 'c-nova-service-password'].flatMap((secret) =>
       ['nova.conf', 'nova-compute.conf'].map((file) =>
@@ -74,8 +75,7 @@ it('a cloud that runs gives up the passwords of administrator and users, and tak
 it.each(['broker-user', 'app-credential'])(
   'no Pod gets another %s before it is good, and the former is good while one has it',
   async (id) => {
-    await write();
-    await ready();
+    await startReady();
     const [before, revoked] = [pods(), run(`${id}-revoke`)];
     cloud.world.faults.begin(`job-fail:c-nova-${id}-grant`);
     await rotate(id);
@@ -98,8 +98,7 @@ it.each(['broker-user', 'app-credential'])(
 );
 
 it('a rotation waits for a broker that is away, so that no Pod starts with a user that nobody knows', async () => {
-  await write();
-  await ready();
+  await startReady();
   const user = () => urlIn('c-nova-config', 'nova.conf').username;
   const before = user();
   cloud.world.faults.begin('image-missing:c-rabbitmq-server');
@@ -115,8 +114,7 @@ it('a rotation waits for a broker that is away, so that no Pod starts with a use
 });
 
 it('no Pod is replaced for another password of the user', async () => {
-  await write();
-  await ready();
+  await startReady();
   const [before, made] = [pods(), run('endpoint-create')];
   await rotate('service-password');
   await until(() => run('endpoint-create') !== made);
@@ -125,8 +123,7 @@ it('no Pod is replaced for another password of the user', async () => {
 });
 
 it('users are made again in a broker that has lost its volume', async () => {
-  await write();
-  await ready();
+  await startReady();
   const before = run('broker-user-grant');
   await cloud.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-c-rabbitmq-0' });
   await cloud.admin.delete(Builtin.Pod, { namespace, name: 'c-rabbitmq-0' });
@@ -135,16 +132,14 @@ it('users are made again in a broker that has lost its volume', async () => {
 });
 
 it('users go with a cloud whose data goes', async () => {
-  await write({ leastPrivilege: true, deletionPolicy: 'Delete' });
-  await ready();
+  await startReady({ leastPrivilege: true, deletionPolicy: 'Delete' });
   await cloud.admin.delete(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'c' });
   await until(() => run('broker-user-remove') !== undefined);
   await until(() => whole() === undefined && all(Builtin.Secret).length === 0);
 });
 
 it('a service says so where its broker takes no users', async () => {
-  await write({});
-  await ready();
+  await startReady({});
   const spec = cloud.cr('Neutron', 'c-neutron')?.['spec'] as object;
   await cloud.apply('Neutron', 'other', { ...spec, leastPrivilege: true });
   const said = () => conditionOf(cloud.cr('Neutron', 'other'), 'Ready')?.message ?? '';

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { anAuthority, signedBy } from '../../../../test/support/certificates.ts';
-import { conditionOf, isReady, testCloud, type TestCloud } from '../../../../test/support/cloud.ts';
+import { conditionOf, isReady, readyCloud, testCloud, type TestCloud } from '../../../../test/support/cloud.ts';
 import { install } from '../../../../test/support/install.ts';
 import { mentioning } from '../../../../test/support/messages.ts';
 import type { Authority } from '../../../effects/certificate.ts';
@@ -12,14 +12,22 @@ const small = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 
 let cloud: TestCloud;
 let end: () => void;
-beforeEach(async () => {
-  cloud = await testCloud();
+async function start(next: TestCloud): Promise<void> {
+  cloud = next;
   const operator = await cloud.start();
   end = () => {
     operator.kill();
     cloud.world.stop();
   };
-});
+}
+
+/** Switches to a new cluster in which the control plane is Ready. */
+async function startReady(spec: object): Promise<void> {
+  end();
+  await start(await readyCloud([['OpenStackControlPlane', 'c', { ...small, ...spec }]]));
+}
+
+beforeEach(async () => start(await testCloud()));
 afterEach(() => end());
 
 const api = (kind: string) => cloud.cr(kind, `c-${kind.toLowerCase()}`);
@@ -43,8 +51,7 @@ async function settled(last: string): Promise<string[]> {
 }
 
 it('a new cloud with TLS answers to nothing else, by certificates that all of its services trust', async () => {
-  await cloud.apply('OpenStackControlPlane', 'c', { ...small, tls: { enabled: true } });
-  await settled('Required');
+  await startReady({ tls: { enabled: true } });
   expect(endpointOf('Keystone')).toBe('https://c-keystone-api.default.svc:13000/v3');
   expect(textOf('c-keystone-config', 'uwsgi.ini')).toMatch(/^https = 0\.0\.0\.0:13000,/m);
   expect(textOf('c-keystone-config', 'uwsgi.ini')).not.toContain('http-socket');
@@ -58,8 +65,7 @@ it('a new cloud with TLS answers to nothing else, by certificates that all of it
 });
 
 it('a cloud that runs goes to TLS and back step by step, each when all are Ready with the one before', async () => {
-  await cloud.apply('OpenStackControlPlane', 'c', small);
-  await settled('none');
+  await startReady({});
   await cloud.apply('OpenStackControlPlane', 'c', { ...small, tls: { enabled: true } });
   expect(await settled('Required')).toEqual(['Optional', 'Preferred', 'Required']);
   await cloud.apply('OpenStackControlPlane', 'c', { ...small, tls: { enabled: false } });
@@ -130,8 +136,7 @@ async function goesOverTo({ certificate }: Authority): Promise<void> {
 
 describe('The authority of a Secret', () => {
   it('is trusted by every Pod before it signs for any, and the old one until it signs for none', async () => {
-    await secure({});
-    await settled('Required');
+    await startReady({ tls: { enabled: true } });
     const [first, second] = [anAuthority(), anAuthority()];
     await write('mine', pair(first));
     await secure({ caSecretName: 'mine' });
@@ -165,7 +170,7 @@ describe('The authority of a Secret', () => {
   });
 
   it('is told to end before it does; one that has ended gives way to the next at once', async () => {
-    const end = cloud.clock.now() + day / 4;
+    const end = cloud.clock.now() + day / 24;
     await write('mine', pair(anAuthority(end)));
     await secure({ caSecretName: 'mine' });
     await settled('Required');
@@ -197,8 +202,7 @@ describe('An issuer of cert-manager', () => {
   }
 
   it('takes a cloud over once it answers well, renews for the APIs alone, and changes its authority', async () => {
-    await secure({});
-    await settled('Required');
+    await startReady({ tls: { enabled: true } });
     const before = pods();
     await secure({ issuerRef });
     await reports('KindMissing', 'Certificate', 'cert-manager.io/v1');
@@ -241,9 +245,8 @@ describe('An issuer of cert-manager', () => {
   });
 
   it('that never answers may be given up', async () => {
+    await startReady({});
     await install(cloud, Certificate);
-    await cloud.apply('OpenStackControlPlane', 'c', small);
-    await settled('none');
     const before = pods();
     await secure({ issuerRef });
     await cloud.clock.advance(600_000);

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { conditionOf, isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { conditionOf, isReady, readyCloud, type TestCloud } from '../../test/support/cloud.ts';
 import { mentioning } from '../../test/support/messages.ts';
 import { Builtin } from '../kube/object.ts';
 
@@ -11,8 +11,8 @@ const whole = () => cloud.cr('OpenStackControlPlane', 'c');
 const service = (kind: string) => cloud.cr(kind, `c-${kind.toLowerCase()}`);
 const releaseOf = (kind: string) => (service(kind)?.['spec'] as { release?: string } | undefined)?.release;
 const releases = () => services.map(releaseOf);
-const ask = (release: string, nova: object = { virtType: 'fake' }) =>
-  cloud.apply('OpenStackControlPlane', 'c', { release, ovnNetwork: {}, nova });
+const specOf = (release: string, nova: object = { virtType: 'fake' }) => ({ release, ovnNetwork: {}, nova });
+const ask = (release: string, nova?: object) => cloud.apply('OpenStackControlPlane', 'c', specOf(release, nova));
 const until = async (holds: () => boolean): Promise<void> => {
   expect(await cloud.clock.until(holds, 1_800_000)).toBe(true);
 };
@@ -35,10 +35,8 @@ const schemaJobs = (): string[] =>
   });
 
 beforeEach(async () => {
-  cloud = await testCloud({ delays: 'real-looking' });
+  cloud = await readyCloud([['OpenStackControlPlane', 'c', specOf('2025.1')]], { delays: 'real-looking' });
   operator = await cloud.start();
-  await ask('2025.1');
-  await ready('2025.1');
 });
 afterEach(() => {
   operator.kill();
