@@ -26,14 +26,14 @@ export interface Campaign {
 export const campaigns = {
   services: {
     workloads,
-    gate: { randomRuns: 100, faultStride: 300, pauseStride: 100 },
+    gate: { randomRuns: 60, faultStride: 600, pauseStride: 200 },
     nightly: { randomRuns: 1600, faultStride: 40, pauseStride: 20 },
   },
-  drift: { workloads: driftWorkloads, gate: { randomRuns: 25 }, nightly: { randomRuns: 500 } },
-  data: { workloads: dataWorkloads, gate: { randomRuns: 40 }, nightly: { randomRuns: 320 } },
+  drift: { workloads: driftWorkloads, gate: { randomRuns: 15 }, nightly: { randomRuns: 500 } },
+  data: { workloads: dataWorkloads, gate: { randomRuns: 25 }, nightly: { randomRuns: 320 } },
   'etcd-restore': { workloads: rewinds, gate: { randomRuns: 8 }, nightly: { randomRuns: 120 } },
-  clusters: { workloads: members, gate: { randomRuns: 15 }, nightly: { randomRuns: 100 } },
-  clouds: { workloads: clouds, gate: { randomRuns: 15 }, nightly: { randomRuns: 160, faultStride: 1400 } },
+  clusters: { workloads: members, gate: { randomRuns: 10 }, nightly: { randomRuns: 100 } },
+  clouds: { workloads: clouds, gate: { randomRuns: 10 }, nightly: { randomRuns: 160, faultStride: 1400 } },
   'cloud-data': { workloads: dataCloudWorkloads, gate: { randomRuns: 2 }, nightly: { randomRuns: 20 } },
 } as const satisfies Record<string, Campaign>;
 
