@@ -1,10 +1,10 @@
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { apiVersionOf, type KubeObject } from '../../src/kube/object.ts';
+import { realTarget } from '../sandbox-conformance/target.ts';
 import { typeOf } from '../scenarios/bench.ts';
 import { findRule, messagePattern, readPolicyRules } from '../support/cel-rules.ts';
 import { applyAll, kubectl } from './kubectl.ts';
@@ -51,26 +51,59 @@ function workload(kind: string, pod: object = {}, container: object = {}, namesp
 const root = { securityContext: { privileged: true } };
 const onNodes = (of: string) => ({ hostNetwork: true, nodeSelector: { 'openstack.k8s.io/network': `${of}.ovn` } });
 
-/** What the API server answers to a dry run with the operator's account, whose rights would allow it. */
-function asked(as: 'OPERATOR_KUBECONFIG' | 'KUBECONFIG', args: readonly string[], input = ''): string {
-  try {
-    const all = ['--kubeconfig', place(as), ...args, '--dry-run=server'];
-    return execFileSync(place('KUBECTL'), all, { encoding: 'utf8', input, stdio: ['pipe', 'pipe', 'pipe'] });
-  } catch (error) {
-    return String((error as { stderr?: unknown }).stderr);
-  }
+const server = realTarget(place('KUBECONFIG'));
+afterAll(() => server.close());
+
+const serviceAccount = (namespace: string, name: string): string => `system:serviceaccount:${namespace}:${name}`;
+const operator = serviceAccount('openstack-operator', 'openstack-operator');
+const admin = undefined;
+
+/** Sends a dry-run request as a user. Returns `allowed`, or the error message of the API server. */
+async function dryRun(user: string | undefined, method: string, path: string, body?: object): Promise<string> {
+  const headers = {
+    'Content-Type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
+    ...(user === admin ? {} : { 'Impersonate-User': user }),
+  };
+  const { status, text } = await server.send({
+    method,
+    path: `${path}?dryRun=All`,
+    headers,
+    body: JSON.stringify(body),
+  });
+  return status < 300 ? 'allowed' : (JSON.parse(text) as { message: string }).message;
 }
-const created = (made: KubeObject, as: Parameters<typeof asked>[0] = 'OPERATOR_KUBECONFIG'): string =>
-  asked(as, ['create', '-f', '-'], JSON.stringify(made));
+
+function collectionPath(kind: string, namespace: string | undefined): string {
+  const type = typeOf(kind);
+  const api = `/${type.group === '' ? 'api' : 'apis'}/${apiVersionOf(type)}`;
+  return `${api}${namespace === undefined ? '' : `/namespaces/${namespace}`}/${type.plural}`;
+}
+
+const create = (user: string | undefined, made: KubeObject): Promise<string> =>
+  dryRun(user, 'POST', collectionPath(made.kind, made.metadata.namespace), made);
+
+/** The API server applies new policies and RBAC rules asynchronously. */
+const propagation = { timeout: 120_000 };
+const eventually = (request: () => Promise<string>) => expect.poll(request, propagation);
+
+const secret = `${collectionPath('Secret', plain)}/of-another`;
+const resource = `${collectionPath('Memcached', plain)}/of-a-person`;
 
 describe("the admission policy of the operator's account", () => {
+  beforeAll(() =>
+    vi.waitFor(
+      async () => expect(await create(operator, object('Secret', {}, { labels: {} }))).toMatch(missingLabel),
+      propagation,
+    ),
+  );
+
   it.each([
     ['a Deployment', workload('Deployment')],
     ['a Secret', object('Secret', { type: 'Opaque' })],
     ['a Service', object('Service', { spec: { ports: [{ port: 80 }] } })],
     ['a part on nodes that are labelled for it', workload('DaemonSet', onNodes(privileged), root, privileged)],
-  ])('lets it make %s', (_, made) => {
-    expect(created(made)).toContain('created');
+  ])('lets it make %s', async (_, made) => {
+    expect(await create(operator, made)).toBe('allowed');
   });
 
   const onlyNodeParts = deniedBy('variables.isNodePart');
@@ -101,29 +134,20 @@ describe("the admission policy of the operator's account", () => {
       deniedBy("'ExternalName'"),
     ],
     ['a resource that is of no control plane', object('Memcached', { spec: {} }), userResource],
-  ])('refuses %s', (_, made, why) => {
-    expect(created(made)).toMatch(why);
-    expect(created(made, 'KUBECONFIG')).toContain('created');
+  ])('refuses %s', async (_, made, why) => {
+    expect(await create(operator, made)).toMatch(why);
+    expect(await create(admin, made)).toBe('allowed');
   });
 
-  /** What the API server answers to a dry run of a change by the operator. */
-  const by = (verb: string, what: readonly string[], patch?: object): string =>
-    asked('OPERATOR_KUBECONFIG', [
-      verb,
-      ...what,
-      ...(patch === undefined ? [] : ['--type=merge', '-p', JSON.stringify(patch)]),
-    ]);
-  const resource = ['memcached', 'of-a-person', '-n', plain];
   const owner = { apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OpenStackControlPlane', name: 'none', uid: 'none' };
 
-  it('refuses to change or delete what the operator has not made, until a person has marked it', () => {
-    const secret = ['secret', 'of-another', '-n', plain];
+  it('refuses to change or delete what the operator has not made, until a person has marked it', async () => {
     const content = { data: { key: 'eQ==' } };
-    expect(by('patch', secret, content)).toMatch(unownedObject);
-    expect(by('delete', secret)).toMatch(unownedObject);
-    kubectl('annotate', ...secret, 'openstack.k8s.io/hand-over-to=Keystone/keystone');
-    expect(by('patch', secret, content)).toContain('patched');
-    kubectl('annotate', ...secret, 'openstack.k8s.io/hand-over-to-');
+    expect(await dryRun(operator, 'PATCH', secret, content)).toMatch(unownedObject);
+    expect(await dryRun(operator, 'DELETE', secret)).toMatch(unownedObject);
+    kubectl('annotate', 'secret', 'of-another', '-n', plain, 'openstack.k8s.io/hand-over-to=Keystone/keystone');
+    expect(await dryRun(operator, 'PATCH', secret, content)).toBe('allowed');
+    kubectl('annotate', 'secret', 'of-another', '-n', plain, 'openstack.k8s.io/hand-over-to-');
   });
 
   it.each([
@@ -132,24 +156,24 @@ describe("the admission policy of the operator's account", () => {
     ['a proof', { annotations: { 'openstack.k8s.io/proof': 'x' } }],
     ['an owner', { ownerReferences: [{ ...owner, controller: true }] }],
     ['an owner that is not there, so that it is deleted', { ownerReferences: [owner] }],
-  ])('lets it make nothing its own by a first write, to do as it likes by a second: %s', (_, metadata) => {
-    expect(by('patch', ['secret', 'of-another', '-n', plain], { metadata })).toMatch(unownedObject);
-    expect(by('patch', resource, { metadata })).toMatch(userResource);
-    expect(by('patch', resource, { metadata, spec: { replicas: 0 } })).toMatch(userResource);
+  ])('lets it make nothing its own by a first write, to do as it likes by a second: %s', async (_, metadata) => {
+    expect(await dryRun(operator, 'PATCH', secret, { metadata })).toMatch(unownedObject);
+    expect(await dryRun(operator, 'PATCH', resource, { metadata })).toMatch(userResource);
+    expect(await dryRun(operator, 'PATCH', resource, { metadata, spec: { replicas: 0 } })).toMatch(userResource);
   });
 
-  it('lets it hold and mark a resource of a person, whose spec it leaves alone', () => {
+  it('lets it hold and mark a resource of a person, whose spec it leaves alone', async () => {
     const metadata = { annotations: { a: 'b' }, finalizers: ['openstack.k8s.io/operator'] };
-    expect(by('patch', resource, { metadata })).toContain('patched');
-    expect(by('patch', resource, { spec: { replicas: 0 } })).toMatch(userResource);
-    expect(by('delete', resource)).toMatch(userResource);
+    expect(await dryRun(operator, 'PATCH', resource, { metadata })).toBe('allowed');
+    expect(await dryRun(operator, 'PATCH', resource, { spec: { replicas: 0 } })).toMatch(userResource);
+    expect(await dryRun(operator, 'DELETE', resource)).toMatch(userResource);
   });
 });
 
-it('nobody makes a namespace that is sent what is meant for others', () => {
-  const called = (name: string) => created({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } }, 'KUBECONFIG');
-  expect(called('svc')).toMatch(deniedBy("'svc'", 'namespaces'));
-  expect(called(`svc-${process.pid}`)).toContain('created');
+it('nobody makes a namespace that is sent what is meant for others', async () => {
+  const called = (name: string) => create(admin, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
+  expect(await called('svc')).toMatch(deniedBy("'svc'", 'namespaces'));
+  expect(await called(`svc-${process.pid}`)).toBe('allowed');
 });
 
 describe('the status of a resource', () => {
@@ -167,22 +191,20 @@ describe('the status of a resource', () => {
       },
     );
   });
-  const written = (status: object | null, ...more: readonly string[]): string => {
-    const patch = JSON.stringify({ status });
-    const at = ['memcached', 'of-a-person', '-n', plain, '--subresource=status', '--type=merge', '-p', patch];
-    return asked('KUBECONFIG', ['patch', ...at, ...more]);
-  };
-  const as = (name: string): string => `--as=system:serviceaccount:${plain}:${name}`;
+  const patchStatus = (user: string | undefined, status: object | null): Promise<string> =>
+    dryRun(user, 'PATCH', `${resource}/status`, { status });
 
-  it('is written by an operator, and by nobody who merely has all rights on resources of a namespace', () => {
-    expect(written({ state: 'Ready' }, as('person'))).toMatch(deniedBy('object.?status', 'status'));
-    expect(written(null, as('person'))).toContain('patched');
-    expect(written({ state: 'Ready' }, as('openstack-operator'))).toContain('patched');
-    expect(written({ state: 'Ready' })).toContain('patched');
+  it('is written by an operator, and by nobody who merely has all rights on resources of a namespace', async () => {
+    await eventually(() => patchStatus(serviceAccount(plain, 'person'), { state: 'Ready' })).toMatch(
+      deniedBy('object.?status', 'status'),
+    );
+    expect(await patchStatus(serviceAccount(plain, 'person'), null)).toBe('allowed');
+    expect(await patchStatus(serviceAccount(plain, 'openstack-operator'), { state: 'Ready' })).toBe('allowed');
+    expect(await patchStatus(admin, { state: 'Ready' })).toBe('allowed');
   });
 
-  it('is never longer than an operator would write it', () => {
-    expect(written({ waitingFor: 'x'.repeat(100_000) })).toContain('status.waitingFor: Too long');
+  it('is never longer than an operator would write it', async () => {
+    expect(await patchStatus(admin, { waitingFor: 'x'.repeat(100_000) })).toContain('status.waitingFor: Too long');
   });
 });
 
@@ -195,23 +217,18 @@ describe('the admission policy of an operator that kustomize gave another name',
     const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: role };
     return { apiVersion: 'rbac.authorization.k8s.io/v1', kind: 'ClusterRoleBinding', metadata, subjects, roleRef };
   };
-  const as = (account: string, made: KubeObject): string =>
-    asked(
-      'KUBECONFIG',
-      ['create', '-f', '-', `--as=system:serviceaccount:${privileged}:${account}`],
-      JSON.stringify(made),
-    );
+  const as = (account: string, made: KubeObject): Promise<string> => create(serviceAccount(privileged, account), made);
 
-  it('binds its account, and no other that is called so and makes no clouds', () => {
+  it('binds its account, and no other that is called so and makes no clouds', async () => {
     const [renamed, other] = ['site-openstack-operator-two', 'openstack-operator-controller-manager'];
     const bindings = [bound(renamed, 'openstack-operator'), bound(other, 'edit')];
     applyAll(...bindings);
     try {
-      expect(as(renamed, object('Secret', {}, { labels: {} }))).toMatch(missingLabel);
-      expect(as(renamed, object('Secret'))).toContain('created');
-      expect(as(renamed, workload('Deployment', { serviceAccountName: 'another' }))).toMatch(noAccount);
-      expect(as(renamed, workload('Deployment', {}, {}, privileged))).toMatch(operatorNamespace);
-      expect(as(other, object('Secret', {}, { labels: {} }))).toContain('created');
+      await eventually(() => as(renamed, object('Secret', {}, { labels: {} }))).toMatch(missingLabel);
+      expect(await as(renamed, object('Secret'))).toBe('allowed');
+      expect(await as(renamed, workload('Deployment', { serviceAccountName: 'another' }))).toMatch(noAccount);
+      expect(await as(renamed, workload('Deployment', {}, {}, privileged))).toMatch(operatorNamespace);
+      await eventually(() => as(other, object('Secret', {}, { labels: {} }))).toBe('allowed');
     } finally {
       kubectl('delete', 'clusterrolebinding', ...bindings.map(({ metadata }) => metadata.name));
     }
