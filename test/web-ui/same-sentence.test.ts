@@ -145,7 +145,7 @@ const causes: readonly [
       await stage.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
     },
     {
-      reason: 'DependencyNotReady',
+      reason: 'NotReady',
       object: 'Neutron/cloud-neutron',
       data: ['Deployment/cloud-neutron-server', 'Pod/', 'ImagePull'],
     },
