@@ -104,7 +104,8 @@ const special: readonly Workload[] = [
     mayDiffer: {
       always: [
         ...jobRuns('cloud-placement-db-sync'),
-        ...checkpointFields('Placement', 'cloud-placement', 'answers.db-sync', 'jobs.db-sync'),
+        ...existence('Job/cloud-placement-db-sync'),
+        ...checkpointFields('Placement', 'cloud-placement', 'answers.db-sync', 'jobs.db-sync', 'release'),
         ...fields('Placement/cloud-placement', 'status.conditions.DBSynced.message'),
       ],
     },
@@ -115,7 +116,14 @@ const special: readonly Workload[] = [
         'Placement is to be of it',
         () => at(child(stage, 'Placement', 'placement'), 'spec', 'release') === '2026.2',
       );
+      // A delayed watch must not let the upgrade reach Nova, whose schema does not allow a rollback.
+      const resume = stage.behave('db-sync', { hang: true });
       await stage.patch(controlPlane, 'cloud', { spec: { release: '2026.1' } });
+      await stage.until('the operator has observed the rollback', () => {
+        const resource = stage.find(stage.typeOf(controlPlane), 'cloud');
+        return at(resource, 'status', 'observedGeneration') === resource?.metadata.generation;
+      });
+      resume();
       await stage.until(
         'Keystone is back',
         () => at(child(stage, 'Keystone', 'keystone'), 'spec', 'release') === '2026.1',
