@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { cliFor } from '../../test/support/cli.ts';
 import { namespace, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { mentions } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import type { Cli } from './cli.ts';
 import { run } from './run.ts';
@@ -78,8 +79,8 @@ describe('kubectl openstack adopt', () => {
     await stuckOn('Secret/mariadb-root-password was not made by this resource: nothing proves it');
     expect(await say('adopt', 'mariadb/mariadb')).toBe(1);
     expect(out).toContain(root.metadata.uid);
-    expect(out).toMatch(/Secret\/mariadb-root-password .* nobody, it says; nothing proves it/);
-    expect([err, adopted()]).toEqual(['nothing was adopted; --yes says that it is to be done\n', undefined]);
+    expect(out).toContain('Secret/mariadb-root-password');
+    expect([err, adopted()]).toEqual([expect.stringContaining('--yes'), undefined]);
   });
 
   it('has it taken over by its uid, with the others that say they are of this resource and bear no proof', async () => {
@@ -92,7 +93,9 @@ describe('kubectl openstack adopt', () => {
     expect(adopted()).toBe(
       `Secret/mariadb-root-password=${root.metadata.uid},PersistentVolumeClaim/data-mariadb-0=${data.metadata.uid}`,
     );
-    expect(out).toMatch(/^MariaDB\/mariadb takes over Secret\/mariadb-root-password, PersistentVolumeClaim/m);
+    expect(out.trimEnd().split('\n').at(-1)).toMatch(
+      mentions('MariaDB/mariadb', 'Secret/mariadb-root-password', 'PersistentVolumeClaim/data-mariadb-0'),
+    );
   });
 
   it('hands the object over, for which one needs the right to change it', async () => {
@@ -125,14 +128,14 @@ describe('kubectl openstack adopt', () => {
     await there(Builtin.Secret, 'mariadb-root-password', { ownerReferences: [{ ...owner, controller: true }] });
     await stuckOn('Secret/mariadb-root-password belongs to Memcached/memcached');
     expect(await say('adopt', 'mariadb/mariadb', '--yes')).toBe(1);
-    expect(out).toContain('Memcached/memcached, which controls it');
-    expect(out).toContain('cannot be adopted');
+    expect(out).toMatch(/Secret\/mariadb-root-password .*Memcached\/memcached/);
     expect(adopted()).toBeUndefined();
   });
 
   it('says so where nothing is in the way', async () => {
     await there(Builtin.Secret, 'mariadb-root-password', marked('MariaDB/mariadb'));
     expect(await say('adopt', 'mariadb/mariadb', '--yes')).toBe(0);
-    expect([out, adopted()]).toEqual(['nothing is in the way of MariaDB/mariadb\n', undefined]);
+    expect([out, adopted()]).toEqual([expect.stringContaining('MariaDB/mariadb'), undefined]);
+    expect(out).not.toContain('Secret/');
   });
 });

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { cliFor } from '../../test/support/cli.ts';
 import { conditionOf, isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { mentions } from '../../test/support/messages.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { Cli } from './cli.ts';
 import { run } from './run.ts';
@@ -35,7 +36,8 @@ const noted = () => mariadb()?.metadata.annotations?.[Annotation.backedUpAt];
 describe('kubectl openstack backup', () => {
   it('has a server that answers print its databases, and the resource says when that was', async () => {
     expect(await say([])).toBe(1);
-    expect(err).toContain('no server of MariaDB/mariadb answers: kubectl openstack why');
+    expect(err).toMatch(mentions('MariaDB/mariadb', 'kubectl openstack why'));
+    expect(ran).toEqual([]);
     await cloud.clock.until(() => isReady(mariadb()), 600_000);
     expect(conditionOf(mariadb(), 'BackedUp')).toMatchObject({ status: 'Unknown', reason: 'NoCopyKnown' });
     const at = new Date(cloud.clock.now()).toISOString();
@@ -47,14 +49,13 @@ describe('kubectl openstack backup', () => {
     await cloud.clock.advance(60_000);
     expect(conditionOf(mariadb(), 'BackedUp')).toMatchObject({
       status: 'True',
-      message: expect.stringContaining(`made at ${at.slice(0, 16)}Z`),
+      message: expect.stringContaining(`${at.slice(0, 16)}Z`),
     });
   });
 
   it('notes nothing where the copy was broken off, and prints none on a terminal', async () => {
     await cloud.clock.until(() => isReady(mariadb()), 600_000);
     expect(await say([], { kubectl: () => Promise.resolve(1) })).toBe(1);
-    expect(err).toContain('the copy is not whole');
     expect(await say([], { isTerminal: true })).toBe(3);
     expect(err).toContain('kubectl openstack backup > cloud.sql');
     expect([noted(), ran]).toEqual([undefined, []]);

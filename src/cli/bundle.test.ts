@@ -40,7 +40,7 @@ it('a bundle has what one would ask next, and nothing that a Secret holds, in wh
   await cloud.clock.until(() => code !== undefined, 600_000);
 
   expect(code).toBe(0);
-  expect(said).toMatch(/\$ kubectl openstack status -n default\nall 3 resources are Ready/);
+  expect(said).toMatch(/\$ kubectl openstack status -n default\n[^$]*✓ Keystone\/keystone +Ready/);
   expect(said).toMatch(/\$ kubectl logs -n default keystone-api-\S+ --all-containers --tail=200\n(.*\n)+all is well/);
   expect(asked.every((one) => one.startsWith('--context prod '))).toBe(true);
   for (const { of, is } of passwords) {
@@ -67,7 +67,7 @@ it('there is none where nobody may read the Secrets: what they hold could not be
       cliFor({ client, clock: cloud.clock }, (text) => void (said += text)),
     ),
   ).toBe(3);
-  expect(said).toMatch(/^secrets is forbidden.*\nit needs the right to/);
+  expect(said).toMatch(/^secrets is forbidden.*\n.*get, list/);
   expect(said).not.toContain('$ kubectl');
 });
 

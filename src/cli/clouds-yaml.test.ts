@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { cliFor } from '../../test/support/cli.ts';
 import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { mentions } from '../../test/support/messages.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { ApiError } from '../kube/errors.ts';
 import { Builtin } from '../kube/object.ts';
@@ -53,7 +54,7 @@ describe('kubectl openstack clouds-yaml', () => {
     await cloud.apply('OpenStackControlPlane', 'cloud', { region: 'north', ovnNetwork: {} });
     await cloud.clock.until(() => cloud.cr('OpenStackControlPlane', 'cloud')?.['status'] !== undefined, 60_000);
     expect(await say()).toBe(1);
-    expect(err).toContain('there is no Keystone here yet');
+    expect([out, err]).toEqual(['', expect.stringContaining('Keystone')]);
 
     await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'cloud-keystone')), 600_000);
     await cloud.clock.advance(60_000);
@@ -81,8 +82,8 @@ describe('kubectl openstack clouds-yaml', () => {
         },
       });
       // That no operator holds a Lease is said, too, but not in the file.
-      expect(err).toContain('no operator has ever led here');
-      expect(err).toContain(`${auth_url} answers inside the cluster only`);
+      expect(err).toContain('kubectl apply -k config/');
+      expect(err).toContain(auth_url);
       expect(err).not.toContain(password);
     }
     expect(await say('nova/cloud-nova')).toBe(3);
@@ -95,25 +96,23 @@ describe('kubectl openstack clouds-yaml', () => {
     expect(parse(out)).toMatchObject({
       clouds: { keystone: { auth: { auth_url: 'https://keystone.example.org/v3' }, interface: 'public' } },
     });
-    expect(err).not.toContain('inside the cluster');
+    expect(err).not.toMatch(/https?:/);
     expect(await say('--internal')).toBe(0);
     expect(parse(out)).toMatchObject({
       clouds: { keystone: { auth: { auth_url: 'http://keystone-api.default.svc:5000/v3' }, interface: 'internal' } },
     });
-    expect(err).toContain('inside the cluster');
+    expect(err).toContain('http://keystone-api.default.svc:5000/v3');
   });
 
   it('asks which, where there are several', async () => {
     await bringUp();
     await cloud.apply('Keystone', 'another');
     expect(await say()).toBe(3);
-    expect(err).toContain('say which Keystone: another, keystone');
+    expect(err).toContain('another, keystone');
     expect(await say('nobody')).toBe(3);
-    expect(err).toContain("there is no 'nobody' here; there is mariadb/mariadb, memcached/memcached, keystone/another");
+    expect(err).toMatch(mentions('nobody', 'mariadb/mariadb', 'memcached/memcached', 'keystone/another'));
     expect(await say('another')).toBe(1);
-    expect(err).toMatch(
-      /^nobody can log in to Keystone\/another now: .+\n.* why -n default keystone\/another tells more\n$/,
-    );
+    expect(err).toMatch(mentions('Keystone/another', 'why -n default keystone/another'));
     expect(out).toBe('');
     expect(await say('keystone')).toBe(0);
   });
@@ -128,9 +127,7 @@ describe('kubectl openstack clouds-yaml', () => {
     const isAvailable = () => conditionOf(cloud.cr('Keystone', 'keystone'), 'Available')?.status === 'True';
     await cloud.clock.until(() => !isAvailable(), 60_000);
     expect(await say()).toBe(1);
-    expect(err).toContain(
-      'nobody can log in to Keystone/keystone now: Deployment/keystone-api is to have no Pod\nkubectl openstack why',
-    );
+    expect(err).toMatch(mentions('Keystone/keystone', 'Deployment/keystone-api', 'kubectl openstack why'));
   });
 
   it('says what is wrong with the Secret', async () => {
@@ -145,14 +142,12 @@ describe('kubectl openstack clouds-yaml', () => {
       type.kind === 'Secret' ? Promise.reject(new ApiError('Forbidden', 'no')) : admin.get(type, ...rest);
     client = { ...admin, get };
     expect(await say()).toBe(3);
-    expect(err).toContain('you may not read Secret/mine, which has the password: ask for the right to get it');
+    expect(err).toContain('Secret/mine');
 
     client = admin;
     await admin.delete(Builtin.Secret, { namespace, name: 'mine' });
     expect(await say()).toBe(1);
-    expect(err).toContain(
-      "there is no Secret/mine with the key 'password'\nkubectl openstack why -n default keystone/keystone",
-    );
+    expect(err).toMatch(mentions('Secret/mine', 'password', 'kubectl openstack why -n default keystone/keystone'));
     expect(out).toBe('');
   });
 });

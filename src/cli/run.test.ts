@@ -1,11 +1,23 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { isReady } from '../../test/support/cloud.ts';
-import { cloud, out, err, cli, say, lead, bringUp, openTerminal, override } from '../../test/support/terminal.ts';
+import { mentions, stableText } from '../../test/support/messages.ts';
+import {
+  cloud,
+  out,
+  err,
+  cli,
+  say,
+  lead,
+  bringUp,
+  openTerminal,
+  override,
+  expectWording,
+} from '../../test/support/terminal.ts';
 import { ApiError } from '../kube/errors.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { Cause } from '../machines/engine/status/stored.ts';
 import { kinds } from '../machines/index.ts';
-import type { Cli } from './cli.ts';
+import type { Why } from './answers.ts';
 import { run, usage } from './run.ts';
 
 beforeEach(() => openTerminal());
@@ -14,24 +26,33 @@ function causeIn(kind: string): Cause | undefined {
   return (cloud.cr(kind, kind.toLowerCase())?.['status'] as { cause?: Cause } | undefined)?.cause;
 }
 
+/** Runs a command with `-o json` and returns the parsed output. */
+async function jsonOf<T>(...args: string[]): Promise<T> {
+  await say(...args, '-o', 'json');
+  return JSON.parse(out) as T;
+}
+
 describe('kubectl openstack', () => {
   it('status tells how all stand, and ends with 0 where all is Ready', async () => {
     await bringUp();
     expect(await say('status')).toBe(0);
-    expect(out).toMatch(/^all 3 resources are Ready\n\n {2}RESOURCE +STATE +FOR +WAITS FOR\n✓ MariaDB\/mariadb +Ready/);
+    expect(out).toMatch(/^✓ MariaDB\/mariadb +Ready/m);
+    expectWording();
   });
 
   it('says what nobody has looked at, with no operator at all', async () => {
     await cloud.apply('Keystone', 'keystone');
     expect(await say('status')).toBe(1);
-    expect(out).toMatch(/^0 of 1 resources are Ready\n/);
+    expect(out).not.toMatch(/^\?/m);
+    expectWording();
     await cloud.clock.advance(60_000);
     expect(await say('status')).toBe(1);
-    expect(out).toMatch(/^\? no operator has ever led here: nobody keeps what follows up to date\n/);
+    expect(out).toMatch(/^\? Keystone\/keystone /m);
     expect(out).toContain('kubectl apply -k config/');
-    expect(out).toContain('0 of 1 resources were Ready; how they are now nobody knows');
+    expectWording();
     expect(await say('why', 'keystone/keystone')).toBe(1);
-    expect(out).toContain('no operator has looked at it yet');
+    expectWording();
+    expect(await jsonOf('why', 'keystone/keystone')).toMatchObject({ standing: 'unknown' });
   });
 
   it('says of an operator that speaks no more since when, and vouches for nothing', async () => {
@@ -41,15 +62,16 @@ describe('kubectl openstack', () => {
     await cloud.clock.advance(3_600_000);
     for (const command of ['status', 'why']) {
       expect(await say(command)).toBe(1);
-      expect(out).toMatch(/^\? no operator has spoken since \S+ \(1h0m ago\): what follows is what was true then\n/);
-      expect(out).toContain('3 of 3 resources were Ready; how they are now nobody knows');
+      expect(out).toMatch(/^\? .*1h0m/);
+      expectWording();
       expect(out).not.toContain('✓');
     }
     expect(await say('why', 'keystone')).toBe(1);
-    expect(out).toContain('? Keystone/keystone  not known, in state Ready');
+    expect(out).toMatch(/^\? Keystone\/keystone .*Ready/m);
+    expectWording();
     expect(await say('status', '-o', 'json')).toBe(1);
     expect(JSON.parse(out)).toMatchObject({ items: [{ standing: 'unknown' }, {}, {}] });
-    expect(err).toContain('no operator has spoken since');
+    expect(err).toMatch(/^\? .*1h0m/);
   });
 
   it('is not misled by a clock that is wrong', async () => {
@@ -65,7 +87,8 @@ describe('kubectl openstack', () => {
       },
     });
     expect(await say('status')).toBe(0);
-    expect(out).toMatch(/^all 3 resources are Ready/);
+    expect(out).not.toMatch(/^\?/m);
+    expect(out).toContain('✓ Keystone/keystone');
   });
 
   it('tells who may not read the Lease that it does not know, and the rest', async () => {
@@ -76,32 +99,8 @@ describe('kubectl openstack', () => {
       type.kind === 'Lease' ? Promise.reject(new ApiError('Forbidden', 'no')) : admin.get(type, ...rest);
     override({ connect: () => Promise.resolve({ client: { ...admin, get }, namespace: 'default' }) });
     expect(await say('status')).toBe(0);
-    expect(out).toMatch(
-      /^whether an operator runs is not known: you may not read its Lease in namespace operator\n\nall 3/,
-    );
-  });
-
-  it.each([
-    [
-      ['-n', 'misspelt'],
-      3,
-      "there is no namespace 'misspelt'; there are some in default (1): -n NAMESPACE, or -A for all",
-    ],
-    [['-n', 'operator'], 1, "there is no resource in namespace 'operator'; there are some in default (1)"],
-  ])('says of %j why there is nothing to see', async (where, code, says) => {
-    await cloud.apply('Keystone', 'keystone');
-    expect(await say('status', ...where)).toBe(code);
-    expect(err).toContain(says);
-    expect(await say('why', 'keystone', ...where)).toBe(code);
-    expect(err).toContain(says);
-  });
-
-  it('says that the cluster does not know our kinds, and that there is nothing at all', async () => {
-    expect(await say('status')).toBe(1);
-    expect(err).toBe("there is no resource in namespace 'default'; kubectl apply one\n");
-    await openTerminal({ kinds: [] });
-    expect(await say('status')).toBe(3);
-    expect(err).toContain('this cluster does not know our kinds; kubectl apply -k crds/ brings them');
+    expect(out).toMatch(/^.*Lease[^]*✓ Keystone\/keystone/);
+    expectWording();
   });
 
   it('why alone tells each cause once, with all that it holds up', async () => {
@@ -114,22 +113,23 @@ describe('kubectl openstack', () => {
       600_000,
     );
     expect(await say('why')).toBe(2);
-    expect(out).toMatch(
-      /^1 of 3 resources are Ready: one cause\n\n✕ MariaDB\/mariadb {2}failing, in state SecretsReady/,
-    );
-    expect(out).toMatch(/ {2}held by +Pod\/mariadb-0\n/);
-    expect(out).toMatch(/ {2}holds up +Keystone\/keystone\n/);
-    expect(out).toContain('what to do: The image cannot be fetched');
+    expect(out).toMatch(/^✕ MariaDB\/mariadb .*SecretsReady/m);
+    expect(out).toMatch(mentions('Pod/mariadb-0', 'Keystone/keystone'));
+    expectWording();
     expect(out).toContain('kubectl -n default describe pod/mariadb-0');
     expect(await say('why', '-o', 'json')).toBe(2);
-    expect(JSON.parse(out)).toMatchObject({ items: [{ name: 'mariadb', blocks: ['Keystone/keystone'] }] });
+    expect(JSON.parse(out)).toMatchObject({
+      items: [{ name: 'mariadb', standing: 'failed', pod: { name: 'mariadb-0' }, blocks: ['Keystone/keystone'] }],
+    });
     expect(await say('why', 'keystone')).toBe(1);
-    expect(out).toMatch(/held by +MariaDB\/mariadb → Pod\/mariadb-0/);
-    expect(out).toMatch(/\nMariaDB\/mariadb is not Ready.*\n\n.*\n {2}✕ DBCreated +as above\n/);
+    expect(out).toContain('MariaDB/mariadb → Pod/mariadb-0');
+    expect(out).toContain('✕ DBCreated');
+    expectWording();
     cloud.world.faults.end('image-missing:mariadb-server');
     await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
     expect(await say('why')).toBe(0);
-    expect(out).toBe('all 3 resources are Ready\n');
+    expectWording();
+    expect(await jsonOf('why')).toEqual({ items: [] });
   });
 
   it('tells an outage from a change, and afterwards from when to when it was', async () => {
@@ -142,22 +142,25 @@ describe('kubectl openstack', () => {
     );
     await cloud.clock.advance(60_000);
     expect(await say('why')).toBe(2);
-    expect(out).toMatch(/ {2}change +none, it is an outage: it was Ready with the same spec until \S+ \(/);
-    expect(out).toMatch(/ {2}last end +\S+ \(\S+ ago\), exit code 1, \d+ restarts, container mariadb\n/);
+    expectWording();
     expect(out).toContain('kubectl -n default logs pod/mariadb-0 -c mariadb --previous');
+    const [outage] = (await jsonOf<{ items: Why[] }>('why')).items;
+    expect(outage).toMatchObject({ name: 'mariadb', pod: { container: 'mariadb', ended: { exitCode: 1 } } });
+    expect(isCausedByChange(outage!)).toBe(false);
     await say('history', '--since', '10m');
-    expect(out).toMatch(
-      / goes on \(1m0s\) +✕ MariaDB\/mariadb +Ready +Degraded +StatefulSet.*; held up Keystone\/keystone\n$/,
-    );
+    expect(out).toMatch(/1m0s.* ✕ MariaDB\/mariadb +Ready +Degraded +StatefulSet.*Keystone\/keystone.*\n$/);
+    expectWording();
     cloud.world.faults.end('pod-crash:mariadb-server');
     await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
     await cloud.clock.advance(1.25 * 3_600_000);
     await say('history', '--since', '12h', 'keystone');
     expect(out).toMatch(
-      /Z \(\d+m\d+s\) +✕ Keystone\/keystone +Ready +Degraded +MariaDB\/mariadb was Degraded: StatefulSet/,
+      /Z \(\d+m\d+s\) +✕ Keystone\/keystone +Ready +Degraded +MariaDB\/mariadb.*Degraded.*StatefulSet/,
     );
+    expectWording();
     await say('history', '--since', '1h');
-    expect(out).toBe('nothing has happened\n');
+    expectWording();
+    expect(await jsonOf('history', '--since', '1h')).toEqual({ items: [] });
   });
 
   it('knows the change that broke it', async () => {
@@ -167,22 +170,32 @@ describe('kubectl openstack', () => {
     await cloud.apply('Keystone', 'keystone', { image: 'quay.io/openstack.kolla/keystone:2026.1-debian-bookworm' });
     await cloud.clock.until(() => causeIn('Keystone')?.reason === 'ImagePullBackOff', 600_000);
     await say('why');
-    expect(out).toMatch(/ {2}change +its spec was changed .*, by kubectl\n/);
+    expectWording();
+    const [why] = (await jsonOf<{ items: Why[] }>('why')).items;
+    expect(why?.changed).toMatchObject({ what: 'spec', by: 'kubectl' });
+    expect(isCausedByChange(why!)).toBe(true);
   });
 
   it.each([
-    ['MariaDB', 'its spec was changed', { spec: { galeraEnabled: true } }],
-    ['Keystone', 'a rotation was asked for', { metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } } }],
-  ])('is no outage while %s starts anew, for %s', async (kind, change, patch) => {
+    ['MariaDB', 'its spec was changed', 'spec', { spec: { galeraEnabled: true } }],
+    [
+      'Keystone',
+      'a rotation was asked for',
+      'rotation',
+      { metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } } },
+    ],
+  ])('is no outage while %s starts anew, for %s', async (kind, _, what, patch) => {
     await bringUp();
     await cloud.clock.advance(3_600_000);
     const ref = { namespace: 'default', name: kind.toLowerCase() };
     await cloud.admin.mergePatch(kinds.find(({ declaration }) => declaration.kind === kind)!.type, ref, patch);
     const isUp = (): boolean => isReady(cloud.cr(kind, ref.name));
     expect(await cloud.clock.until(() => !isUp(), 600_000)).toBe(true);
+    await say('why', `${kind}/${ref.name}`);
+    expectWording();
     while (!isUp()) {
-      await say('why', `${kind}/${ref.name}`);
-      if (!isUp()) expect(out).toMatch(new RegExp(`  change +${change} `));
+      const why = await jsonOf<Why>('why', `${kind}/${ref.name}`);
+      if (!isUp()) expect([why.changed?.what, isCausedByChange(why)]).toEqual([what, true]);
       await cloud.clock.advance(1000);
     }
   });
@@ -193,19 +206,23 @@ describe('kubectl openstack', () => {
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(kind, kind.toLowerCase());
     const waits = () =>
       (cloud.cr('Keystone', 'keystone')?.['status'] as { waitingFor?: string } | undefined)?.waitingFor ?? '';
-    await cloud.clock.until(() => waits().includes('failed'), 600_000);
+    await cloud.clock.until(() => causeIn('Keystone')?.reason === 'JobFailed', 600_000);
     expect(await say('why', 'keystone/keystone')).toBe(2);
-    expect(out.split('\n')[0]).toMatch(
-      /^✕ Keystone\/keystone {2}failing, in state DBCreated for \d+s {3}failed tries: 1, next in \d+s$/,
-    );
+    expect(out).toMatch(/^✕ Keystone\/keystone .*DBCreated/);
     expect(out.split('\n')[1]).toBe(waits());
-    expect(out).toMatch(/✓ DBCreated +Job\/keystone-db-create has succeeded/);
-    expect(out).toMatch(/✕ DBSynced +as above/);
-    expect(out).toMatch(/held by +Job\/keystone-db-sync/);
+    expect(out).toMatch(/✓ DBCreated +Job\/keystone-db-create/);
+    expect(out).toContain('✕ DBSynced');
+    expectWording();
     expect(out).toContain('kubectl -n default logs job/keystone-db-sync');
     expect(await say('why', 'keystones', 'keystone')).toBe(2);
     await say('why', 'keystone/keystone', '-o', 'json');
-    expect(JSON.parse(out)).toMatchObject({ sentence: waits(), failures: 1, blockedBy: 'Job/keystone-db-sync' });
+    expect(JSON.parse(out)).toMatchObject({
+      sentence: waits(),
+      standing: 'failed',
+      failures: 1,
+      retryAt: expect.any(String),
+      blockedBy: 'Job/keystone-db-sync',
+    });
   });
 
   it('trace tells what a resource is built on, and what of it is not there', async () => {
@@ -215,17 +232,25 @@ describe('kubectl openstack', () => {
     await cloud.clock.advance(30_000);
     expect(await say('trace', 'keystone/keystone')).toBe(1);
     expect(out.split('\n')).toEqual([
-      '◷ Keystone/keystone  SecretsReady  MariaDB/mariadb does not exist',
-      '   ✕ MariaDB/mariadb  does not exist',
+      expect.stringMatching(/^◷ Keystone\/keystone {2}SecretsReady .*MariaDB\/mariadb/),
+      expect.stringMatching(/^ {3}✕ MariaDB\/mariadb /),
       '   ✓ Memcached/memcached  Ready',
       '',
     ]);
+    expectWording();
+    expect(await jsonOf('trace', 'keystone/keystone')).toMatchObject({
+      uses: [
+        { kind: 'MariaDB', exists: false },
+        { kind: 'Memcached', exists: true },
+      ],
+    });
   });
 
   it('history tells every arrow with its cause', async () => {
     await bringUp();
     expect(await say('history', 'keystone/keystone')).toBe(0);
-    expect(out).toMatch(/Keystone\/keystone +DBCreated +DBSynced +Job\/keystone-db-sync has succeeded/);
+    expect(out).toMatch(/Keystone\/keystone +DBCreated +DBSynced .*Job\/keystone-db-sync/);
+    expectWording();
     expect(out).not.toContain('MariaDB/mariadb');
   });
 
@@ -237,14 +262,14 @@ describe('kubectl openstack', () => {
     expect(await say('history')).toBe(0);
     const times = out.split('\n').slice(1, -1);
     expect(times).toEqual([...times].sort((a, b) => a.slice(0, 20).localeCompare(b.slice(0, 20))));
-    expect(times.at(-1)).toMatch(/Memcached\/another +Deployed +Ready +every step is done/);
+    expect(times.at(-1)).toMatch(/Memcached\/another +Deployed +Ready +\S/);
     expect(out).toContain('MariaDB/mariadb');
     await say('history', '--since', '30m', '-A');
-    expect(out).toMatch(/^AT +NAMESPACE +RESOURCE/);
+    expectWording();
     expect(out).toMatch(/default +Memcached\/another/);
     expect(out).not.toContain('MariaDB/mariadb');
     await say('history', 'mariadb', '--since', '30m');
-    expect(out).toBe('nothing has happened\n');
+    expect(out).not.toContain('MariaDB/mariadb');
   });
 
   it('status -w tells what changes, and ends as soon as all is Ready', async () => {
@@ -257,12 +282,10 @@ describe('kubectl openstack', () => {
     await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
     await cloud.clock.advance(2000);
     expect(await ended).toBe(0);
-    expect(out).toContain('0 of 3 resources are Ready');
-    expect(out).toMatch(
-      /^\d\d:\d\d:\d\d ◷ Keystone\/keystone {2}SecretsReady {2}MariaDB\/mariadb is not Ready: .*BackOff/m,
-    );
+    expect(out.split('\n')[0]).toMatch(mentions(0, 3));
+    expect(out).toMatch(/^\d\d:\d\d:\d\d ◷ Keystone\/keystone {2}SecretsReady .*MariaDB\/mariadb.*BackOff/m);
     expect(out).toMatch(/^\d\d:\d\d:\d\d ✓ Keystone\/keystone {2}Ready$/m);
-    expect(out.trimEnd().split('\n').at(-1)).toMatch(/ all 3 resources are Ready$/);
+    expect(stableText(out.trimEnd().split('\n').at(-1)!)).toMatchSnapshot();
     const lines = out.split('\n').map((line) => line.slice(9));
     expect(lines.filter((line, index) => line !== '' && line === lines[index - 1])).toEqual([]);
   });
@@ -277,8 +300,9 @@ describe('kubectl openstack', () => {
     await cloud.clock.until(() => cloud.cr('Keystone', 'keystone') === undefined, 60_000);
     await cloud.clock.advance(2000);
     expect(await ended).toBe(0);
-    expect(out).toMatch(/^\S+ {3}Keystone\/keystone {2}is gone$/m);
-    expect(out).toMatch(/ {3}the one resource is Ready\n$/);
+    expect(out).toMatch(/^\S+ {3}Keystone\/keystone /m);
+    // Lines without a status symbol: the deleted resource and the summary.
+    expect(out.match(/(?<=^\d\S+ {3})\S.*/gm)).toMatchSnapshot();
   });
 
   it('graph draws the machine with where it is', async () => {
@@ -288,22 +312,23 @@ describe('kubectl openstack', () => {
     await say('graph', 'keystone/keystone');
     expect(out).toContain('class Ready here');
     expect(await say('graph', 'keystone/keystone', '-o', 'png')).toBe(3);
-    expect(err).toContain('svg, mermaid or json');
+    expect(err).toMatch(mentions('svg', 'mermaid', 'json', 'png'));
+    expectWording();
   });
 
   it('pause, resume and retry are annotations, and act', async () => {
     await bringUp();
     expect(await say('pause', 'memcached/memcached')).toBe(0);
     await cloud.clock.until(() => state('Memcached') === 'Paused', 60_000);
-    expect(out).toBe('Memcached/memcached is paused: it changes nothing until it is resumed\n');
+    expectWording();
     expect(await say('retry', 'memcached')).toBe(3);
-    expect(err).toContain(
-      'Memcached/memcached is paused, and nothing of it is tried: kubectl openstack resume -n default',
-    );
+    expect(err).toMatch(mentions('Memcached/memcached', 'kubectl openstack resume -n default'));
+    expectWording();
     await say('resume', 'memcached/memcached');
     await cloud.clock.until(() => state('Memcached') === 'Ready', 60_000);
     await say('retry', 'keystone/keystone');
-    expect(out).toBe('Keystone/keystone is Ready: there is nothing to try again\n');
+    expect(cloud.cr('Keystone', 'keystone')?.metadata.annotations?.[Annotation.retry]).toBeUndefined();
+    expectWording();
     const end = cloud.world.behave(({ metadata }) => metadata.labels?.['app.kubernetes.io/instance'] === 'keystone', {
       neverReady: true,
     });
@@ -322,46 +347,8 @@ describe('kubectl openstack', () => {
     expect(await say('rotate', 'keystone/keystone', 'db-password')).toBe(0);
     expect(annotations()?.[Annotation.rotate]).toMatch(/^db-password=\d{4}-/);
     expect(await say('rotate', 'keystone')).toBe(3);
-    expect(err).toContain('say what of Keystone/keystone: db-password, admin-password, fernet-keys');
-  });
-
-  it.each([
-    [['wy', 'x/y'], "there is no command 'wy'"],
-    [['trace'], 'say which resource'],
-    [['why', 'cinder/x'], "there is no kind 'cinder'; there are mariadb, rabbitmq, memcached"],
-    [['why', 'keystone/nobody'], "there is no Keystone 'nobody' here; there is keystone"],
-    [['why', 'keystone/keystone', '-o', 'yaml'], "-o is text or json, not 'yaml'"],
-    [['status', '--nonsense'], 'nonsense'],
-    [['history', '--since', 'noon'], "--since wants a span such as 90s, 30m, 1h or 2d, not 'noon'"],
-    [['why', '-w'], '-w goes with status, as text'],
-    [['status', '--internal'], '--internal goes with clouds-yaml'],
-    [['why', 'nobody'], "there is no 'nobody' here; there is keystone/keystone (another namespace? -n NAMESPACE)"],
-  ])('says what is wrong with %j', async (args, said) => {
-    await cloud.apply('Keystone', 'keystone');
-    expect(await say(...args)).toBe(3);
-    expect(err).toContain(said);
-    expect(out).toBe('');
-  });
-
-  it('takes a name alone where one resource has it, and asks where several have', async () => {
-    await cloud.apply('Keystone', 'logins');
-    await say('why', 'logins');
-    expect(out).toContain('Keystone/logins');
-    await cloud.apply('Memcached', 'logins');
-    expect(await say('why', 'logins')).toBe(3);
-    expect(err).toContain("say which 'logins': memcached/logins, keystone/logins");
-  });
-
-  it('says what right is missing, and that a server is away', async () => {
-    const failing = (trouble: Error): Cli => ({
-      ...cli,
-      connect: () =>
-        Promise.resolve({ client: { ...cloud.admin, list: () => Promise.reject(trouble) }, namespace: 'x' }),
-    });
-    expect(await run(['status'], failing(new ApiError('Forbidden', 'keystones is forbidden')))).toBe(3);
-    expect(err).toContain('it needs the right to get, list');
-    expect(await run(['status'], failing(new ApiError('Network', 'connect ECONNREFUSED')))).toBe(3);
-    expect(err).toContain('ECONNREFUSED');
+    expect(err).toMatch(mentions('Keystone/keystone', 'db-password', 'admin-password', 'fernet-keys'));
+    expectWording();
   });
 
   it('lets nothing in a message steer the terminal', async () => {
@@ -387,6 +374,12 @@ describe('kubectl openstack', () => {
     expect(await say()).toBe(0);
   });
 });
+
+/** Returns true if the resource changed at most 10 minutes before it stopped being Ready. Otherwise it is an outage. */
+function isCausedByChange({ wasReadyUntil, changed }: Why): boolean {
+  expect(wasReadyUntil).toBeDefined();
+  return changed !== undefined && Date.parse(wasReadyUntil!) - Date.parse(changed.at) <= 600_000;
+}
 
 function state(kind: string): string | undefined {
   return (cloud.cr(kind, kind.toLowerCase())?.['status'] as { state?: string } | undefined)?.state;

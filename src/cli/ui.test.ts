@@ -27,7 +27,7 @@ describe('kubectl openstack ui', () => {
     await cloud.clock.advance(600);
     expect(out).toBe('');
     await cloud.clock.advance(600);
-    expect(out).toContain('open http://127.0.0.1:9000');
+    expect(out).toContain('http://127.0.0.1:9000');
     expect(called.join(' ')).toBe(
       '--context site -n openstack-operator port-forward deployment/openstack-operator 9000:8081',
     );
@@ -42,7 +42,7 @@ describe('kubectl openstack ui', () => {
     expect(out).toBe('');
     withPods(0);
     expect(await say('ui')).toBe(3);
-    expect(err).toContain('No Pod of the operator is ready');
+    expect(err).toContain('kubectl -n openstack-operator');
     expect(await say('ui', '--port', 'x')).toBe(3);
   });
 });

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { cliFor } from '../../test/support/cli.ts';
 import { isReady, namespace, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { mentioning, mentions } from '../../test/support/messages.ts';
 import { ApiError } from '../kube/errors.ts';
 import { Builtin } from '../kube/object.ts';
 import { kinds } from '../machines/index.ts';
@@ -45,16 +46,27 @@ async function bringUp(policy: 'Retain' | 'Delete' = 'Retain'): Promise<void> {
   );
 }
 
+/** Returns the columns of a resource's row in the table that `uninstall` prints first. */
+function rowOf(resource: string) {
+  const [, policy, deleted, retained] =
+    out
+      .split('\n')
+      .find((line) => line.startsWith(resource))
+      ?.split(/ {2,}/) ?? [];
+  return { policy, deleted, retained };
+}
+
 describe('kubectl openstack uninstall', () => {
   it('says what goes and what stays of each, and does nothing before somebody says yes', async () => {
     await bringUp();
     expect(await say('uninstall')).toBe(1);
-    expect(asked).toEqual(['delete these 3 resources?']);
-    expect(err).toBe('nothing was deleted; --yes says that it is to be done\n');
-    expect(out).toMatch(/^RESOURCE +POLICY +GOES +STAYS$/m);
-    expect(out).toMatch(
-      /^Keystone\/keystone +Retain +Pods, Services, Jobs +(?=.*Secret\/keystone-db-password)(?=.*Secret\/keystone-fernet-keys)/m,
-    );
+    expect(asked).toEqual([mentioning(3)]);
+    expect(err).toContain('--yes');
+    expect(rowOf('Keystone/keystone')).toEqual({
+      policy: 'Retain',
+      deleted: expect.not.stringContaining('Secret/'),
+      retained: mentioning('Secret/keystone-db-password', 'Secret/keystone-fernet-keys'),
+    });
     expect(out).toMatch(/^MariaDB\/mariadb +Retain .*PersistentVolumeClaim\/data-mariadb-0/m);
     expect(resources.map((kind) => cloud.cr(kind, kind.toLowerCase())?.metadata.deletionTimestamp)).toEqual([
       undefined,
@@ -74,9 +86,9 @@ describe('kubectl openstack uninstall', () => {
     says = true;
     expect(await say('uninstall')).toBe(0);
     expect(deleted).toEqual(['Keystone', expect.any(String), expect.any(String)]);
-    expect(out).toMatch(/^\d\d:\d\d:\d\d +MariaDB\/mariadb {2}is gone$/m);
-    expect(out).toMatch(/^ {2}Secret\/keystone-db-password +of Keystone\/keystone$/m);
-    expect(out).toMatch(/^ {2}PersistentVolumeClaim\/data-mariadb-0 +of MariaDB\/mariadb$/m);
+    expect(out).toMatch(/^\d\d:\d\d:\d\d +MariaDB\/mariadb /m);
+    expect(out).toMatch(/^ {2}Secret\/keystone-db-password .*Keystone\/keystone$/m);
+    expect(out).toMatch(/^ {2}PersistentVolumeClaim\/data-mariadb-0 .*MariaDB\/mariadb$/m);
     expect(out).not.toContain('Secret/keystone-config');
     expect(out).toMatch(/\n {2}helm uninstall .*kubectl delete -k config\/\n {2}kubectl delete -k crds\/\n/);
     // Once more: there is nothing to be asked, and the same is said of what is left.
@@ -88,8 +100,12 @@ describe('kubectl openstack uninstall', () => {
     await bringUp('Delete');
     expect(await say('uninstall', '--yes')).toBe(0);
     expect(asked).toEqual([]);
-    expect(out).toMatch(/^Keystone\/keystone +Delete +all of it, .*Secret\/keystone-db-password.* +nothing$/m);
-    expect(out).toContain('nothing is left of what the operator made\n');
+    expect(rowOf('Keystone/keystone')).toEqual({
+      policy: 'Delete',
+      deleted: expect.stringContaining('Secret/keystone-db-password'),
+      retained: expect.not.stringContaining('/'),
+    });
+    expect(out).not.toMatch(/^ +(Secret|PersistentVolumeClaim)\//m);
   });
 
   it('takes a whole control plane by its name alone, after what stands freely on it', async () => {
@@ -116,33 +132,31 @@ describe('kubectl openstack uninstall', () => {
       { metadata: { finalizers: ['openstack.k8s.io/operator', 'example.com/backup'] } },
     );
     expect(await say('uninstall', '--yes', '--timeout', '5m')).toBe(1);
-    expect(out).toContain(
-      "Memcached/memcached is still there: is held by the finalizer example.com/backup, which is not the operator's\n",
-    );
+    expect(out).toMatch(/Memcached\/memcached.*example\.com\/backup/);
     expect(out).not.toContain('kubectl delete -k');
   });
 
   it('says that nobody lets go where there is no operator', async () => {
     await cloud.apply('Memcached', 'memcached', {}, { finalizers: ['openstack.k8s.io/operator'] });
     expect(await say('uninstall', '--yes', '--timeout', '2m')).toBe(1);
-    expect(out).toContain('Memcached/memcached is still there: the operator has not seen that it is being deleted');
+    expect(out).toMatch(/Memcached\/memcached.*kubectl get pods -n openstack-operator/);
   });
 
   it('does not tell how the CRDs go while a resource of another namespace is there, or may be', async () => {
     await bringUp();
     await cloud.admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'other' } });
     expect(await say('uninstall', '-n', 'other')).toBe(0);
-    expect(out).toBe(
-      'nothing is left of what the operator made\n' +
-        'the operator and its CRDs have to stay: there is MariaDB/default/mariadb, Memcached/default/memcached, Keystone/default/keystone\n',
+    expect(out).toMatch(
+      mentions('MariaDB/default/mariadb', 'Memcached/default/memcached', 'Keystone/default/keystone'),
     );
+    expect(out).not.toContain('kubectl delete -k');
     const list: typeof cloud.admin.list = (type, options) =>
       options?.namespace === undefined
         ? Promise.reject(new ApiError('Forbidden', 'not of the whole cluster'))
         : cloud.admin.list(type, options);
     cli = { ...cli, connect: () => Promise.resolve({ client: { ...cloud.admin, list }, namespace: 'other' }) };
     expect(await say('uninstall')).toBe(0);
-    expect(out).toContain('that cannot be told with your rights');
+    expect(out).not.toContain('MariaDB/');
     expect(out).not.toContain('kubectl delete -k');
   });
 

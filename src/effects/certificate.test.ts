@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { seeded } from '../sandbox/test-world.ts';
+import { TerminalError } from '../kube/errors.ts';
 import { certificateFor, signingKey } from './certificate.ts';
 
 const seededRandom = seeded();
@@ -94,9 +95,8 @@ describe('a certificate of members', () => {
     expect(openssl(...strictly, 'a.ns.svc', 'tls.crt')).toBe('tls.crt: OK\n');
     expect(() => openssl(...strictly, 'b.ns.svc', 'tls.crt')).toThrow('hostname mismatch');
     const stranger = { ...by, key: signingKey(seededRandom) };
-    expect(() => certificateFor(stranger.key, 'member', seededRandom, [], stranger)).toThrow(
-      'not that of its certificate',
-    );
+    // Only the key differs from the call that succeeded above.
+    expect(() => certificateFor(stranger.key, 'member', seededRandom, [], stranger)).toThrow(TerminalError);
     expect(() => certificateFor(by.key, 'member', seededRandom, [], { ...by, certificate: cert })).toThrow('CA:TRUE');
     rmSync(folder, { recursive: true });
   });

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ours, ref, testHands } from '../../test/support/hands.ts';
+import { mentioning, mentions } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import { object, secret, template } from '../sandbox/test-world.ts';
@@ -41,7 +42,7 @@ describe('create', () => {
     const before = hands.api.get(Builtin.Service, ref('x'));
     await expect(create(due(Builtin.Service, service(80)), hands)).rejects.toMatchObject({
       name: 'TerminalError',
-      message: expect.stringContaining('Service/x was not made by this resource') as string,
+      message: mentioning('Service/x', 'openstack.k8s.io/adopt'),
     });
     expect(hands.api.get(Builtin.Service, ref('x'))).toEqual(before);
   });
@@ -109,13 +110,15 @@ describe('create', () => {
   });
 
   it.each([
-    { what: 'the Secret', data: undefined, said: 'Secret/s does not exist' },
-    { what: 'its key', data: { other: 'eA==' }, said: "Secret/s has no key 'password'" },
-  ])('writes nothing where $what is missing', async ({ data, said }) => {
+    { what: 'the Secret', data: undefined, facts: ['Secret/s'] },
+    { what: 'its key', data: { other: 'eA==' }, facts: ['Secret/s', 'password'] },
+  ])('writes nothing where $what is missing', async ({ data, facts }) => {
     const hands = testHands();
     if (data !== undefined) await hands.admin.create(Builtin.Secret, secret('s', data));
     const files = { f: [{ secret: 's', key: 'password', as: 'ini' } as const] };
-    await expect(create(due(Builtin.Secret, ours(Builtin.Secret, 'c'), { files }), hands)).rejects.toThrow(said);
+    await expect(create(due(Builtin.Secret, ours(Builtin.Secret, 'c'), { files }), hands)).rejects.toThrow(
+      mentions(...facts),
+    );
     expect(hands.api.find(Builtin.Secret, ref('c'))).toBeUndefined();
   });
 });

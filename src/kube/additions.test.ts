@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { mentioning } from '../../test/support/messages.ts';
 import { additionsTo, type Whose } from './additions.ts';
 import { firstDifference } from './difference.ts';
 
@@ -30,41 +31,41 @@ describe('what others add', () => {
   });
 
   it.each([
-    { wanted: {}, live: { type: 'NodePort' }, says: 'type is NodePort', patch: { type: null } },
-    { wanted: {}, live: { addresses: ['x'], b: 1 }, says: 'addresses is ["x"]', patch: { addresses: null } },
+    { wanted: {}, live: { type: 'NodePort' }, facts: ['type', 'NodePort'], patch: { type: null } },
+    { wanted: {}, live: { addresses: ['x'], b: 1 }, facts: ['addresses', '["x"]'], patch: { addresses: null } },
     {
       wanted: { selector: { a: 'b' } },
-      live: { selector: { a: 'b', c: 'd' } },
-      says: 'selector.c is d',
+      live: { selector: { a: 'b', c: 'added-value' } },
+      facts: ['selector.c', 'added-value'],
       patch: { selector: { c: null } },
     },
     {
       wanted: { containers: [{ name: 'a', image: 'x' }] },
       live: { containers: [{ name: 'b' }, { name: 'a', image: 'x', tty: true }] },
-      says: 'containers[b] was added',
+      facts: ['containers[b]'],
       patch: { containers: [{ name: 'a', image: 'x', tty: true }] },
     },
     {
       wanted: { containers: [{ name: 'a', env: [{ name: 'A', value: '1' }] }] },
       live: { containers: [{ name: 'a', env: [{ name: 'A', valueFrom: { from: 'elsewhere' } }] }] },
-      says: 'containers[a].env[A].valueFrom is {"from":"elsewhere"}',
+      facts: ['containers[a].env[A].valueFrom', '{"from":"elsewhere"}'],
       patch: { containers: [{ name: 'a', env: [{ name: 'A', value: '1' }] }] },
     },
     {
       wanted: { selector: {} },
-      live: { selector: { c: 'd' } },
-      says: 'selector.c is d',
+      live: { selector: { c: 'added-value' } },
+      facts: ['selector.c', 'added-value'],
       patch: { selector: { c: null } },
     },
     // What is wanted in its place comes back by the same patch: there may be one source only.
     {
       wanted: { volumes: [{ name: 'a', emptyDir: {} }] },
       live: { volumes: [{ name: 'a', hostPath: { path: '/x' } }] },
-      says: 'volumes[a].hostPath is {"path":"/x"}',
+      facts: ['volumes[a].hostPath', '{"path":"/x"}'],
       patch: { volumes: [{ name: 'a', emptyDir: {} }] },
     },
-  ])('is taken away where $wanted became $live', ({ wanted, live, says, patch }) => {
-    expect(additionsTo(wanted, live, whose)).toEqual({ found: [says], patch });
+  ])('is taken away where $wanted became $live', ({ wanted, live, facts, patch }) => {
+    expect(additionsTo(wanted, live, whose)).toEqual({ found: [mentioning(...facts)], patch });
   });
 
   it('is gone after one patch, with all that is wanted there', () => {

@@ -12,12 +12,12 @@ it.each([
 });
 
 it.each([
-  [{ host: 'elsewhere.example:8080' }, "not 'elsewhere.example:8080'"],
-  [{ host: '127.0.0.1.elsewhere.example' }, 'is called 127.0.0.1 or localhost'],
-  [{ host: '127.0.0.1:8080', origin: 'https://elsewhere.example' }, 'pages of https://elsewhere.example'],
-  [{ host: '127.0.0.1:8080', origin: 'http://127.0.0.1:3000' }, 'pages of http://127.0.0.1:3000'],
-  [{ host: '127.0.0.1:8080', origin: 'null' }, 'pages of null'],
-  [{}, "not ''"],
+  [{ host: 'elsewhere.example:8080' }, 'elsewhere.example:8080'],
+  [{ host: '127.0.0.1.elsewhere.example' }, '127.0.0.1.elsewhere.example'],
+  [{ host: '127.0.0.1:8080', origin: 'https://elsewhere.example' }, 'https://elsewhere.example'],
+  [{ host: '127.0.0.1:8080', origin: 'http://127.0.0.1:3000' }, 'http://127.0.0.1:3000'],
+  [{ host: '127.0.0.1:8080', origin: 'null' }, 'null'],
+  [{}, 'localhost'],
 ])('a server on loopback refuses %j, and says why', (headers, said) => {
   expect(refusalOnLoopback(headers)).toContain(said);
 });

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { isReady, testCloud } from '../../test/support/cloud.ts';
+import { mentioning, mentions } from '../../test/support/messages.ts';
 import { ApiError } from '../kube/errors.ts';
 import { Builtin, resourceName } from '../kube/object.ts';
 import { crdFor } from '../machines/engine/documents/crd.ts';
@@ -26,9 +27,7 @@ describe('the definitions of our kinds', () => {
     const found = await definitionsOf(cloud.admin, kinds);
     expect(found).toEqual({ missing: [name], ending: [] });
     tellOfDefinitions(log, found);
-    expect(lines.map(({ level, msg }) => `${level} ${msg}`)).toEqual([
-      expect.stringMatching(/^warn the cluster does not know memcacheds\.openstack\.k8s\.io.*kubectl apply -k crds\/$/),
-    ]);
+    expect(lines).toMatchObject([{ level: 'warn', msg: mentioning(name, 'kubectl apply -k crds/') }]);
     cloud.world.stop();
   });
 
@@ -40,12 +39,7 @@ describe('the definitions of our kinds', () => {
     const found = await definitionsOf(cloud.admin, kinds);
     expect(found).toEqual({ missing: [], ending: [name] });
     tellOfDefinitions(log, found);
-    expect(lines).toMatchObject([
-      {
-        level: 'error',
-        msg: expect.stringContaining(`are being deleted, and every resource of theirs with them: ${name}`),
-      },
-    ]);
+    expect(lines).toMatchObject([{ level: 'error', msg: expect.stringContaining(name) }]);
     cloud.world.stop();
   });
 
@@ -65,7 +59,7 @@ describe('the definitions of our kinds', () => {
     const operator = await cloud.start({ log });
     const isReadyToWork = cachesAreSynced(() => operator.caches.reflectors);
     await cloud.clock.advance(200_000);
-    expect(isReadyToWork()).toBe(`the cluster does not know ${name}: kubectl apply -k crds/`);
+    expect(isReadyToWork()).toMatch(mentions(name, 'kubectl apply -k crds/'));
     expect(lines.filter(({ reason }) => reason?.includes(name))).toHaveLength(1);
     expect(lines.filter(({ err }) => err !== undefined)).toEqual([]);
     await cloud.admin.create(Builtin.CustomResourceDefinition, crdFor(memcached));

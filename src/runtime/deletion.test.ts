@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { conditionOf, readyCloud, testCloud } from '../../test/support/cloud.ts';
 import { at, cloudWith } from '../../test/support/keystone-cloud.ts';
+import { mentions } from '../../test/support/messages.ts';
 import { Builtin } from '../kube/object.ts';
 
 const secrets = ['db-password', 'admin-password', 'fernet-keys', 'credential-keys'].map((id) => `keystone-${id}`);
@@ -88,8 +89,11 @@ describe('deleting a Keystone', () => {
     const events = cloud.world.api
       .list(Builtin.Event, {})
       .items.filter((event) => event['reason'] === 'CleanUpSkipped');
-    expect(events.map((event) => event['note'])).toContainEqual(
-      expect.stringContaining('the database was not dropped'),
+    expect(events).toContainEqual(
+      expect.objectContaining({
+        type: 'Warning',
+        regarding: expect.objectContaining({ kind: 'Keystone', name: 'keystone' }),
+      }),
     );
     end();
   });
@@ -99,9 +103,8 @@ describe('deleting a Keystone', () => {
     await remove('MariaDB');
     await cloud.clock.advance(600_000);
     const held = conditionOf(cloud.cr('MariaDB', 'mariadb'), 'Ready');
-    expect(held?.message).toBe(
-      'Keystone/keystone still refers to MariaDB/mariadb, which works on and goes once that is deleted; a deletion cannot be taken back',
-    );
+    expect(held?.reason).toBe('StillReferenced');
+    expect(held?.message).toMatch(mentions('Keystone/keystone', 'MariaDB/mariadb'));
     expect(cloud.get(Builtin.StatefulSet, 'mariadb')).toBeDefined();
     await remove('Keystone');
     expect(await isGone('MariaDB')).toBe(true);
@@ -191,7 +194,8 @@ describe('a Keystone whose records are about the data of an earlier MariaDB', ()
     await cloud.clock.advance(600_000);
     const stalled = conditionOf(cloud.cr('Keystone', 'keystone'), 'Stalled');
     expect(stalled).toMatchObject({ status: 'True', reason: 'DataReplaced' });
-    const said = /accept-data: \S+=restored, or (\S+=empty)/.exec(stalled?.message ?? '')?.[1] ?? 'nothing';
+    expect(stalled?.message).toMatch(mentions('openstack.k8s.io/accept-data', '=restored'));
+    const said = /[\w-]+=empty/.exec(stalled?.message ?? '')?.[0] ?? 'nothing';
     const metadata = { annotations: { 'openstack.k8s.io/accept-data': said } };
     await cloud.admin.mergePatch(cloud.typeOf('MariaDB'), at('mariadb'), { metadata });
     expect(await cloud.clock.until(isUp, 600_000)).toBe(true);

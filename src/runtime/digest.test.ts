@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { mentions } from '../../test/support/messages.ts';
 import { ApiError } from '../kube/errors.ts';
 import { Builtin } from '../kube/object.ts';
 import { isSameTerm } from '../machines/engine/ledger.ts';
@@ -61,7 +62,7 @@ describe('loadDigest', () => {
     const { api } = testApi();
     const client = clientFor(api);
     await client.create(Builtin.Secret, object(Builtin.Secret, ref.name, { data }));
-    await expect(loadDigest(client, 'default', seeded(1), signal)).rejects.toThrow('has no key of 32 bytes');
+    await expect(loadDigest(client, 'default', seeded(1), signal)).rejects.toThrow(mentions(ref.name, 32));
   });
 
   it('passes on that it may not', async () => {
@@ -163,7 +164,8 @@ describe('keepDigestKey', () => {
       await clock.until(() => dataOf(api) !== undefined && told.length === times, 5_000);
       expect(dataOf(api)).toEqual(before);
     }
-    expect(told).toEqual([expect.stringContaining('was deleted: it is put back'), expect.any(String)]);
+    expect(told).toEqual([expect.stringContaining(ref.name), told[0]]);
+    expect(told[0]).toMatchSnapshot();
     end();
   });
 
@@ -172,7 +174,8 @@ describe('keepDigestKey', () => {
     const data = { key: Buffer.from(key(7)).toString('base64') };
     await client.mergePatch(Builtin.Secret, ref, { data });
     await clock.until(() => told.length === 1, 5_000);
-    expect(told[0]).toContain('start every replica anew');
+    expect(told[0]).toContain(ref.name);
+    expect(told[0]).toMatchSnapshot();
     expect(dataOf(api)).toEqual(data);
     end();
   });

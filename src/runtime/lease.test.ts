@@ -104,7 +104,13 @@ class Process {
       identity,
       onGained: () => this.told.push(`gained at ${world.monotonic()}`),
       onLost: () => this.told.push(`lost at ${world.monotonic()}`),
-      onWentBack: (why) => this.told.push(why.replace(/^the Lease \S+ /, 'the Lease ')),
+      onWentBack: (why) =>
+        this.told.push(
+          `went back: ${why
+            .match(/\d+/g)
+            ?.toSorted((a, b) => Number(a) - Number(b))
+            .join(' < ')}`,
+        ),
       onError: (error) => this.told.push(`error ${(error as ApiError).reason}`),
     });
   }
@@ -182,10 +188,7 @@ describe('LeaderElector', () => {
     await world.advance(90_000);
     server.putBack(copy);
     await world.advance(2_000);
-    expect([one.elector.isLeader(), one.told]).toEqual([
-      true,
-      ['gained at 0', 'the Lease is at version 6, 51 was known'],
-    ]);
+    expect([one.elector.isLeader(), one.told]).toEqual([true, ['gained at 0', 'went back: 6 < 51']]);
     await world.advance(60_000);
     expect([one.elector.isLeader(), one.told.length]).toEqual([true, 2]);
   });
@@ -208,7 +211,7 @@ describe('LeaderElector', () => {
         expect([one, two].filter(({ elector }) => elector.isLeader()).length, `at ${step}`).toBeLessThan(2);
       }
       expect([one.elector.isLeader(), two.elector.isLeader()]).toEqual([false, true]);
-      expect(two.told.filter((line) => line.startsWith('the Lease is at version'))).toHaveLength(1);
+      expect(two.told.filter((line) => line.startsWith('went back'))).toHaveLength(1);
     },
   );
 
@@ -321,7 +324,7 @@ describe('LeaderElector', () => {
 
   it('refuses timing under which two could lead', () => {
     const options = { namespace: 'n', name: 'n', identity: 'i', timing: { durationMs: 10_000 } };
-    expect(() => new LeaderElector(options as never)).toThrow('duration > renew deadline');
+    expect(() => new LeaderElector(options as never)).toThrow(RangeError);
   });
 });
 

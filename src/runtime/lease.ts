@@ -34,7 +34,7 @@ export class LeaderElector {
     this.#ref = { namespace: options.namespace, name: options.name };
     const { durationMs, renewDeadlineMs, retryMs } = this.#timing;
     if (durationMs <= renewDeadlineMs || renewDeadlineMs <= retryMs * (1 + JITTER)) {
-      throw new Error(`lease ${this.#name}: duration > renew deadline > retry × ${1 + JITTER} must hold`);
+      throw new RangeError(`lease ${this.#name}: duration > renew deadline > retry × ${1 + JITTER} must hold`);
     }
   }
 

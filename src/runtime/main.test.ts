@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import { testCloud } from '../../test/support/cloud.ts';
+import { mentioning } from '../../test/support/messages.ts';
 import { startHttp } from '../sandbox/http/server.ts';
 
 it('an operator whose port is taken says so and ends: nobody could ask how it does', async () => {
@@ -23,7 +24,7 @@ it('an operator whose port is taken says so and ends: nobody could ask how it do
       killSignal: 'SIGKILL',
     });
     const [said, [code]] = await Promise.all([text(operator.stderr), once(operator, 'exit')]);
-    expect([code, said]).toEqual([1, expect.stringContaining('cannot listen on')]);
+    expect([code, said]).toEqual([1, mentioning('EADDRINUSE', new URL(api.url).port)]);
   } finally {
     rmSync(folder, { recursive: true });
     await api.close();

@@ -143,7 +143,10 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     endings: new EndingNamespaces({
       clock,
       onEnding: (name) => {
-        log.info(`Namespace/${name} is being deleted: nothing new is begun in it`);
+        log.info(
+          { namespace: name, reason: 'NamespaceTerminating' },
+          `Namespace/${name} is being deleted: nothing new is begun in it`,
+        );
         for (const { declaration, type } of kinds)
           for (const cr of caches.inNamespace(type, name)) queue.add(keyFor(declaration.kind, cr));
       },

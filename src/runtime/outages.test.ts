@@ -102,5 +102,5 @@ it('says of a Deployment that somebody has deleted that it was gone', async () =
   expect(isReady(memcached())).toBe(true);
   const events = (await cloud.admin.list(Builtin.Event, { namespace: 'default' })).items;
   const repairs = events.filter(({ reason }) => reason === 'Repaired').map(({ note }) => note);
-  expect(repairs).toEqual(['Deployment/memcached: it was gone, and is made again']);
+  expect(repairs).toEqual([expect.stringContaining('Deployment/memcached')]);
 });

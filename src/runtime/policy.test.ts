@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { mentions } from '../../test/support/messages.ts';
 import { at } from '../../test/scenarios/bench.ts';
 import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../test/support/cloud.ts';
 import type { KubeClient } from '../kube/client.ts';
@@ -55,9 +56,10 @@ describe('an admission policy', () => {
     await cloud.apply('Memcached', 'memcached');
     expect(await cloud.clock.until(() => condition('Stalled')?.status === 'True', 30_000)).toBe(true);
     expect(condition('Stalled')?.reason).toBe('Overridden');
-    for (const said of ['containers[memcached].image was mirror.example/kolla/', 'wanted quay.io/openstack.kolla/'])
-      expect(condition('Stalled')?.message).toContain(said);
-    expect(condition('Ready')?.message).toContain('install the operator with --image-prefix mirror.example/kolla;');
+    expect(condition('Stalled')?.message).toMatch(
+      mentions('containers[memcached].image', 'mirror.example/kolla/', 'quay.io/openstack.kolla/'),
+    );
+    expect(condition('Ready')?.message).toMatch(/--image-prefix mirror\.example\/kolla(?![\w/])/);
     await cloud.clock.advance(3_600_000);
     expect(writes).toBeLessThan(7);
   });

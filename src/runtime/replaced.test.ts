@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { conditionOf, isReady, namespace } from '../../test/support/cloud.ts';
 import { at, cloudWith } from '../../test/support/keystone-cloud.ts';
+import { mentions } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 
 type Up = Awaited<ReturnType<typeof cloudWith>>;
@@ -241,7 +242,10 @@ it('a Secret that another resource names does not go before that one', async () 
   expect(await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'second')), 600_000)).toBe(true);
   await up.remove('Keystone');
   await cloud.clock.advance(600_000);
-  expect(conditionOf(cloud.cr('Keystone', 'keystone'), 'Ready')?.message).toContain('Keystone/second still refers to');
+  expect(conditionOf(cloud.cr('Keystone', 'keystone'), 'Ready')).toMatchObject({
+    reason: 'StillReferenced',
+    message: expect.stringContaining('Keystone/second'),
+  });
   expect(cloud.get(Builtin.Secret, 'keystone-admin-password')).toBeDefined();
   await cloud.admin.delete(cloud.typeOf('Keystone'), at('second'));
   expect(await up.isGone('Keystone')).toBe(true);
@@ -251,9 +255,9 @@ it('a Secret that another resource names does not go before that one', async () 
 
 describe('what somebody has written over a Secret of ours', () => {
   it.each([
-    ['keystone-admin-password', 'password', 'hunter2\n', 'has a line break'],
-    ['keystone-fernet-keys', '0', 'anything', 'is no Fernet key'],
-  ])('in %s is not taken for right where it cannot be', async (name, key, value, says) => {
+    ['keystone-admin-password', 'password', 'hunter2\n', 'printf'],
+    ['keystone-fernet-keys', '0', 'anything', 'openssl rand'],
+  ])('in %s is not taken for right where it cannot be', async (name, key, value, command) => {
     const up = await cloudWith();
     const { cloud } = up;
     const before = cloud.get(Builtin.Secret, name)?.['data'] as object;
@@ -265,7 +269,7 @@ describe('what somebody has written over a Secret of ours', () => {
       expect(await cloud.clock.until(() => stalled()?.reason === 'SecretInvalid', 60_000)).toBe(true);
       await cloud.clock.advance(600_000);
     });
-    expect(stalled()?.message).toContain(says);
+    expect(stalled()?.message).toMatch(mentions(`Secret/${name}`, command));
     expect([begun, config()]).toEqual([[], rendered]);
     await cloud.admin.mergePatch(Builtin.Secret, at(name), { data: before });
     expect(await cloud.clock.until(() => up.isUp(), 600_000)).toBe(true);

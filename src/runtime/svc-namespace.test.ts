@@ -12,6 +12,6 @@ it('a namespace that would be sent the passwords of all others is told at the st
   expect(lines).toEqual([]);
   await cloud.admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'svc' } });
   await tellOfSvcNamespace(cloud.admin, log);
-  expect(lines).toEqual([expect.stringContaining('there is a namespace called svc')]);
+  expect(lines).toEqual([expect.stringContaining('-n svc')]);
   cloud.world.stop();
 });

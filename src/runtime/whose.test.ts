@@ -139,7 +139,9 @@ describe('a deletion with --cascade=orphan', () => {
     expect(await up.isGone('Keystone')).toBe(true);
     await cloud.clock.advance(600_000);
     const told = cloud.world.api.list(Builtin.Event, {}).items.filter((event) => event['reason'] === 'Orphaned');
-    expect(told.map((event) => event['note'])).toEqual([expect.stringContaining('nothing of it is stopped')]);
+    expect(told).toMatchObject([
+      { type: 'Normal', regarding: { kind: 'Keystone', uid: old }, note: expect.stringContaining('--cascade=orphan') },
+    ]);
     expect([up.pods(), cloud.get(Builtin.Secret, 'keystone-fernet-keys')?.['data']]).toEqual(before);
     await up.apply();
     expect(await cloud.clock.until(up.isUp, 600_000)).toBe(true);
@@ -180,9 +182,8 @@ describe('two operators', () => {
     const operator = await cloud.start();
     const told = () => cloud.world.api.list(Builtin.Event, {}).items.find(({ reason }) => reason === 'OtherOperator');
     expect(await cloud.clock.until(() => told() !== undefined)).toBe(true);
-    expect(told()?.['note']).toMatch(
-      /^it is managed by an operator in no namespace that there is; the one in \S+ keeps/,
-    );
+    expect(told()?.['note']).toContain('openstack.k8s.io/operator');
+    expect(told()?.['note']).not.toContain('elsewhere.');
     operator.kill();
     cloud.world.stop();
   });
@@ -224,7 +225,8 @@ describe('a resource that has the name of another kind’s', () => {
     await cloud.clock.advance(120_000);
     expect(conditionOf(cloud.cr('Glance', 'twin'), 'Stalled')).toMatchObject({
       reason: 'NameConflict',
-      message: expect.stringContaining('belongs to Placement/twin, which is there; give this resource another name'),
+      // Adoption is not offered while the owner exists.
+      message: expect.stringMatching(/^(?!.*openstack\.k8s\.io\/adopt).*Placement\/twin/),
     });
     await cloud.admin.delete(cloud.typeOf('Glance'), at('twin'));
     expect(await cloud.clock.until(() => cloud.cr('Glance', 'twin') === undefined, 600_000)).toBe(true);

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
-import { openPages, type Pages } from '../../test/support/pages.ts';
+import { mentions } from '../../test/support/messages.ts';
+import { openPages, sentenceIn, type Pages } from '../../test/support/pages.ts';
 import { ApiError } from '../kube/errors.ts';
 import { Builtin } from '../kube/object.ts';
 import { dryRunBy, everything, type Reader } from './access/access.ts';
@@ -48,6 +49,9 @@ const secret = (name: string, password: string): Promise<unknown> =>
 const textOf = async (path: string): Promise<string> =>
   (await pages.ask(path)).text.replaceAll(/<[^>]*>/g, ' ').replaceAll(/\s+/g, ' ');
 
+/** Returns the error that a page reports, or an empty string. */
+const errorOn = async (path: string): Promise<string> => sentenceIn((await pages.ask(path)).text, 'failed');
+
 describe('who may list Keystones, and not what belongs to them', () => {
   it('is told of the kinds that they may list, and which are left out', async () => {
     reader = viewer('Deployment', 'Service');
@@ -57,7 +61,7 @@ describe('who may list Keystones, and not what belongs to them', () => {
     );
     expect(body['hidden']).toEqual(['Job', 'Pod', 'Secret']);
     const page = await textOf(keystone);
-    expect(page).toContain('Left out, for you may not list them in default: Job, Pod, Secret.');
+    expect(page).toContain('Job, Pod, Secret');
     // The status is theirs to read, and names what it speaks of.
     const told = JSON.stringify(cloud.cr('Keystone', 'keystone'));
     const named = page.match(/\b(Pod|Job|Secret)\/[a-z0-9-]+/g) ?? [];
@@ -67,7 +71,7 @@ describe('who may list Keystones, and not what belongs to them', () => {
   it('reads no Event, and the page says why', async () => {
     reader = viewer('Pod');
     expect((await pages.ask(`/api/v1${keystone}/events`)).body).toEqual({ items: [], hidden: ['Event'] });
-    expect(await textOf(`${keystone}/events`)).toContain('you may not list Events in default');
+    expect(await errorOn(`${keystone}/events`)).toMatch(mentions('Events', 'default'));
     reader = viewer('Event');
     expect((await pages.ask(`/api/v1${keystone}/events`)).body['items']).not.toEqual([]);
   });
@@ -85,7 +89,7 @@ describe('who may list Keystones, and not what belongs to them', () => {
     const answers = await Promise.all(['same', 'other', 'absent'].map(ask));
     expect(new Set(answers.map(({ text }) => text)).size).toBe(1);
     expect(answers[0]).toMatchObject({ status: 422 });
-    expect(answers[0]?.text).toContain('it depends on another Secret, and you may not list those in default');
+    expect(answers[0]?.body['detail']).toMatch(mentions('Secret', 'default'));
     expect((await ask('mine')).status).toBe(200);
     reader = viewer('Secret');
     expect((await ask('other')).status).toBe(200);
@@ -93,15 +97,15 @@ describe('who may list Keystones, and not what belongs to them', () => {
 
   it('is told of no spec that they may not write what it would do', async () => {
     mayPatch = false;
-    const text = await textOf(`${keystone}/whatif?spec=${encodeURIComponent('replicas: 2')}`);
-    expect(text).toContain('the API server would not take it: reader cannot patch keystones');
-    expect(text).not.toContain('First it would');
+    const path = `${keystone}/whatif?spec=${encodeURIComponent('replicas: 2')}`;
+    expect(await errorOn(path)).toContain('reader cannot patch keystones');
+    expect((await pages.ask(path)).text).not.toContain('class="sentence active"');
   });
 
   it('learns by no question how a resource does that they may not see', async () => {
     reader = { ...viewer('Secret'), sees: (kind) => kind === 'Keystone' };
     const asked = `${keystone}/whatif?spec=${encodeURIComponent('memcachedRef: another')}`;
-    expect(await textOf(asked)).toContain('it depends on another Memcached, and you may not list those in default');
+    expect(await errorOn(asked)).toMatch(mentions('Memcached', 'default'));
   });
 });
 
@@ -113,18 +117,15 @@ describe('a question in YAML', () => {
   ])('is answered by a word about aliases where it has %s', async (_, text) => {
     const path = `${keystone}/whatif?spec=${encodeURIComponent(text)}`;
     expect((await pages.ask(path)).status).toBe(200);
-    expect(await textOf(path)).toContain('write each value out: aliases (*name) are not taken');
+    expect(await errorOn(path)).toContain('*name');
   });
 
   it('is read only for who may see the resource, and where it is no longer than a few fields take', async () => {
     const path = `${keystone}/whatif?spec=${encodeURIComponent(`image: ${'a'.repeat(3000)}`)}`;
-    expect(await textOf(path)).toContain('write at most 2048 characters');
+    expect(await errorOn(path)).toMatch(mentions(2048));
     reader = { ...everything, sees: () => false };
     const unread = await pages.ask(`${keystone}/whatif?spec=${encodeURIComponent('a: [')}`);
-    expect([unread.status, unread.text]).toEqual([
-      404,
-      expect.stringContaining('there is no Keystone default/keystone'),
-    ]);
+    expect([unread.status, unread.text]).toEqual([404, expect.stringContaining('default/keystone')]);
   });
 
   it('writes no warning of the parser to the log', async () => {

@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { keystoneStack, readyCloud, testCloud, type TestCloud } from '../../test/support/cloud.ts';
-import { openPages, statusUnless, type Pages } from '../../test/support/pages.ts';
+import { mentions } from '../../test/support/messages.ts';
+import { openPages, sentenceIn, statusUnless, type Pages } from '../../test/support/pages.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { kinds } from '../machines/index.ts';
 import { everybody, everything, type Access } from './access/access.ts';
@@ -78,7 +79,7 @@ describe('the API', () => {
     await cloud.clock.advance(5_000);
     const { body } = await ask(`/api/v1${keystone}/why`);
     expect(body).toMatchObject({
-      sentence: 'MariaDB/mariadb does not exist',
+      sentence: (cloud.cr('Keystone', 'keystone')!['status'] as { waitingFor: string }).waitingFor,
       state: 'SecretsReady',
       blockedBy: [{ kind: 'MariaDB', name: 'mariadb' }],
     });
@@ -118,7 +119,8 @@ describe('the API', () => {
       name: string;
       says: string;
     }[];
-    expect(children).toContainEqual({ kind: 'Job', name: 'keystone-db-sync', standing: 'done', says: 'has succeeded' });
+    const says: unknown = expect.stringMatching(/\S/);
+    expect(children).toContainEqual({ kind: 'Job', name: 'keystone-db-sync', standing: 'done', says });
     const svg = await ask(`/api/v1${keystone}/graph.svg`);
     expect(svg.headers.get('content-type')).toBe('image/svg+xml; charset=utf-8');
     expect(svg.text).toMatch(/class="state done here"\s+data-state="Ready"/);
@@ -180,19 +182,9 @@ describe('the API', () => {
   });
 
   it.each([
-    {
-      what: 'another database',
-      of: ['Keystone', 'keystone'],
-      spec: { mariadbRef: 'another' },
-      said: 'mariadbRef cannot be changed, since the data lies there: write the name that it has',
-    },
-    {
-      what: 'a smaller volume',
-      of: ['MariaDB', 'mariadb'],
-      spec: { storage: { size: '1Gi' } },
-      said: 'storage.size may only grow',
-    },
-  ])('does not predict what the API server would refuse: $what', async ({ of: [kind, name], spec, said }) => {
+    { what: 'another database', of: ['Keystone', 'keystone'], spec: { mariadbRef: 'another' }, field: 'mariadbRef' },
+    { what: 'a smaller volume', of: ['MariaDB', 'mariadb'], spec: { storage: { size: '1Gi' } }, field: 'storage.size' },
+  ])('does not predict what the API server would refuse: $what', async ({ of: [kind, name], spec, field }) => {
     await bringUp();
     const question = {
       method: 'POST',
@@ -201,17 +193,16 @@ describe('the API', () => {
     };
     const { status, body } = await ask(`/api/v1/instances/${kind}/default/${name}/whatif`, question);
     expect(status).toBe(422);
-    expect(body['detail']).toMatch(/^the API server would not take it: spec/);
-    expect(body['detail']).toContain(said);
+    expect(body['detail']).toMatch(mentions('Invalid value', field));
     const page = await ask(
       `/instances/${kind}/default/${name}/whatif?spec=${encodeURIComponent(JSON.stringify(spec))}`,
     );
-    expect(page.text).toContain(said);
+    expect(sentenceIn(page.text, 'failed')).toMatch(mentions('Invalid value', field));
   });
 
   it.each([
     ['facts', { steps: { Deployed: 'failed' } }, 200, 'DBSynced'],
-    ['a step that there is not', { steps: { Nothing: 'done' } }, 422, 'has no step'],
+    ['a step that there is not', { steps: { Nothing: 'done' } }, 422, 'Nothing'],
     ['a value that there is not', { steps: { Deployed: 'perhaps' } }, 400, 'steps.Deployed'],
     ['a field that there is not', { fact: {} }, 400, 'fact'],
     ['a spec that may not be', { spec: { replicas: -1 } }, 422, 'spec.replicas'],
@@ -229,10 +220,10 @@ describe('the API', () => {
 
   it.each([
     ['/api/v1/nothing', 404, '/api/v1/openapi.json'],
-    ['/api/v1/machines/cinder', 404, 'there are MariaDB, RabbitMQ, Memcached'],
+    ['/api/v1/machines/cinder', 404, 'MariaDB, RabbitMQ, Memcached'],
     ['/api/v1/instances?limit=0', 400, 'limit'],
     ['/api/v1/instances?nonsense=1', 400, 'nonsense'],
-    ['/api/v1/instances/Keystone/default/nobody', 404, 'there is no Keystone default/nobody'],
+    ['/api/v1/instances/Keystone/default/absent', 404, 'default/absent'],
   ])('says what is wrong with %s', async (path, status, said) => {
     const answer = await ask(path);
     expect(answer).toMatchObject({ status, body: { status, detail: expect.stringContaining(said) as string } });
@@ -335,7 +326,7 @@ describe('the pages', () => {
     expect(await asked('image: quay.io/openstack.kolla/keystone:new')).toContain('Job/keystone-db-sync');
     expect(await asked('replicas: -1')).toContain('spec.replicas');
     expect(await asked(': : :')).toContain('failed');
-    expect(await asked('just words')).toContain('write fields of the spec');
+    expect(sentenceIn(await asked('just words'), 'failed')).not.toBe('');
     expect(await asked('imag: x')).toContain('spec: Unrecognized key');
   });
 
@@ -343,18 +334,20 @@ describe('the pages', () => {
     await bringUp();
     const { text } = await ask(`${keystone}/whatif?spec=${encodeURIComponent('# try\nimag: x')}`);
     expect(text).toContain('# try\nimag: x</textarea>');
-    expect(text).toMatch(/It runs <code>[^<]*keystone:2026\.1[^<]*<\/code>/);
-    expect(text).toMatch(/<span class="mono">image<\/span><\/td>\s*<td [^>]*>Container image/);
+    expect(text).toMatch(/<code>[^<]*keystone:2026\.1[^<]*<\/code>/);
+    expect(text).toMatch(/<span class="mono">image<\/span><\/td>\s*<td [^>]*>\s*\w/);
   });
 
   it.each([
-    ['image: quay.io/openstack.kolla/keystone:new', 'back to DBCreated, and from there on to DBSynced → Deployed'],
-    ['release: "2025.2"', 'It would go from Ready back to DBSynced, and from there on to Deployed'],
-    ['deletionPolicy: Delete', 'It would stay in Ready.'],
-  ])('says of %s which way it would go', async (spec, said) => {
+    ['image: quay.io/openstack.kolla/keystone:new', 'Ready DBCreated DBSynced Deployed Bootstrapped Ready'],
+    ['release: "2025.2"', 'Ready DBSynced Deployed Bootstrapped Ready'],
+    ['deletionPolicy: Delete', 'Ready'],
+  ])('says of %s which way it would go', async (spec, states) => {
     await bringUp();
     const { text } = await ask(`${keystone}/whatif?spec=${encodeURIComponent(spec)}`);
-    expect(text.replaceAll(/<[^>]*>/g, '').replaceAll(/\s+/g, ' ')).toContain(said);
+    expect(sentenceIn(text, 'active').match(/\b(Ready|DBCreated|DBSynced|Deployed|Bootstrapped)\b/g)).toEqual(
+      states.split(' '),
+    );
   });
 
   it('says what a resource that would stay where it is still waits for', async () => {
@@ -364,15 +357,15 @@ describe('the pages', () => {
     const { text } = await ask(
       `${keystone}/whatif?spec=${encodeURIComponent('image: quay.io/openstack.kolla/keystone:new')}`,
     );
-    expect(text).toContain('<strong>SecretsReady</strong>, for it still waits: MariaDB/mariadb does not exist');
+    expect(sentenceIn(text, 'active')).toMatch(mentions('SecretsReady', 'MariaDB/mariadb'));
   });
 
   it('lets the diagram be saved from above it, under the name of the resource; not where it shows the past', async () => {
     await bringUp();
     const now = (await ask(keystone)).text;
     expect(now).toContain(`href="/api/v1${keystone}/graph.mmd" download="Keystone-keystone.mmd"`);
-    expect(now.indexOf('Save this diagram')).toBeLessThan(now.indexOf('class="diagram"'));
-    expect((await ask(`${keystone}?seq=1`)).text).not.toContain('Save this diagram');
+    expect(now.indexOf(' download=')).toBeLessThan(now.indexOf('class="diagram"'));
+    expect((await ask(`${keystone}?seq=1`)).text).not.toContain(' download=');
   });
 
   it('the overview tells all of the last hour, and of what is older a few, saying that there is more', async () => {
@@ -387,15 +380,15 @@ describe('the pages', () => {
     }
     const lines = async () => [...(await ask('/')).text.matchAll(/<li /g)].length;
     expect(await lines()).toBeGreaterThan(20);
-    expect((await ask('/')).text).not.toContain('more are remembered');
+    expect((await ask('/')).text).not.toContain('kubectl openstack history -A');
     await cloud.clock.advance(7_200_000);
     expect(await lines()).toBe(20);
-    expect((await ask('/')).text).toMatch(/\d+ more are remembered: <code>kubectl openstack history -A</);
+    expect((await ask('/')).text).toMatch(/\d+[^<]*<code>kubectl openstack history -A</);
   });
 
   it('says what is not there', async () => {
-    const { status, text } = await ask('/instances/Keystone/default/nobody');
-    expect([status, text.includes('there is no Keystone default/nobody')]).toEqual([404, true]);
+    const { status, text } = await ask('/instances/Keystone/default/absent');
+    expect([status, text.includes('default/absent')]).toEqual([404, true]);
     expect((await ask('/machines/cinder')).status).toBe(404);
     expect((await ask('/elsewhere')).status).toBe(404);
   });

@@ -5,9 +5,16 @@ import type { Finding } from '../../src/machines/engine/child.ts';
  * An asymmetric matcher for a message that contains all of `data`, in any order. Pass object names, field paths, flags and
  * other data, but no wording.
  */
-export function mentioning(...data: readonly string[]): string {
-  const hasAll = (message: unknown) => typeof message === 'string' && data.every((item) => message.includes(item));
-  return expect.toSatisfy(hasAll, `a message that mentions ${JSON.stringify(data)}`) as string;
+export function mentioning(...data: readonly (string | number)[]): string {
+  return expect.stringMatching(mentions(...data)) as string;
+}
+
+/** The pattern of `mentioning`, for `toMatch` and `toThrow`. A number does not match a part of a longer number. */
+export function mentions(...data: readonly (string | number)[]): RegExp {
+  const patterns = data.map((item) =>
+    typeof item === 'number' ? `(?<!\\d)${item}(?!\\d)` : item.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&'),
+  );
+  return new RegExp(`^${patterns.map((pattern) => `(?=.*${pattern})`).join('')}`, 's');
 }
 
 /** The whole numbers in a message, in order. Digits in names, versions, quantities and timestamps do not count. */
@@ -47,4 +54,27 @@ export function messageThrownBy(action: () => unknown): string | undefined {
 /** The message that explains the pending action of a finding, or undefined if there is none. */
 export function actionCause({ due }: Finding): string | undefined {
   return due !== undefined && 'why' in due ? due.why : undefined;
+}
+
+/**
+ * Prepares output for a wording snapshot. Replaces the parts that depend on the timing and the random numbers of the
+ * simulated cluster: times, durations, UIDs, generated names and column widths.
+ */
+export function stableText(text: string): string {
+  return text
+    .replaceAll(/(\d{4}-\d\d-\d\d[T ])?\d\d:\d\d(:\d\d(\.\d+)?Z?|Z)/g, '<time>')
+    .replaceAll(/\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, '<uid>')
+    .replaceAll(/(-[a-z0-9]{8,10})?-[b-df-hj-np-tv-z2-9]{5}\b/g, '-<suffix>')
+    .replaceAll(/\b(\d+[dhms])+\b/g, '<duration>')
+    .replaceAll(/(?<=\S) {2,}/g, '  ');
+}
+
+/** Returns the text of an HTML fragment on one line. */
+export function visibleText(html: string): string {
+  return html
+    .replaceAll(/<[^>]*>/g, '')
+    .replaceAll('&quot;', '"')
+    .replaceAll('&#39;', "'")
+    .replaceAll(/\s+/g, ' ')
+    .trim();
 }

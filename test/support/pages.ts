@@ -7,6 +7,7 @@ import { systemClock } from '../../src/runtime/system.ts';
 import { dryRunBy, type Access } from '../../src/web/access/access.ts';
 import { mountWeb } from '../../src/web/web.ts';
 import type { TestCloud } from './cloud.ts';
+import { visibleText } from './messages.ts';
 
 /** The pages and the API of a cloud on virtual time, as HTTP gives them. */
 export interface Pages {
@@ -76,4 +77,9 @@ export function statusUnless(url: string, etag: string): Promise<number | undefi
       resolve(response.statusCode);
     }).on('error', reject);
   });
+}
+
+/** Returns the text of the paragraph in which a page reports an error (`failed`) or a prediction (`active`). */
+export function sentenceIn(page: string, type: 'failed' | 'active'): string {
+  return visibleText(new RegExp(`<p class="sentence ${type}">(.*?)</p>`, 's').exec(page)?.[1] ?? '');
 }

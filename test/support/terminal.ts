@@ -1,8 +1,10 @@
+import { expect } from 'vitest';
 import { cliFor } from './cli.ts';
 import { keystoneStack, readyCloud, testCloud, type TestCloud } from './cloud.ts';
 import { LeaderElector } from '../../src/runtime/lease.ts';
 import type { Cli } from '../../src/cli/cli.ts';
 import { run } from '../../src/cli/run.ts';
+import { stableText } from './messages.ts';
 
 /** `kubectl openstack` before a simulated cluster, and what its last command has printed. */
 
@@ -70,4 +72,9 @@ export async function bringUp(): Promise<() => Promise<void>> {
   const stop = await lead();
   await cloud.clock.advance(0);
   return stop;
+}
+
+/** Compares the output of the last command with the snapshot file of the calling test. */
+export function expectWording(): void {
+  expect(stableText(out + err)).toMatchSnapshot();
 }

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { cliFor } from '../../../test/support/cli.ts';
 import { isReady, testCloud } from '../../../test/support/cloud.ts';
+import { mentions } from '../../../test/support/messages.ts';
 import { Builtin } from '../../kube/object.ts';
 import { defaultSettings } from '../../machines/engine/settings.ts';
 import { run } from '../run.ts';
@@ -29,18 +30,20 @@ it('tells each step as it is done, and what stands behind one that fails', async
 
   const well = await verified(line('token', true, 'the catalog has identity'), line('clean', true, '0 things'));
   expect(well.code).toBe(0);
-  expect(well.said).toMatch(/^as the user admin of Keystone\/keystone, by Job\/openstack-verify-\w+ in default/);
-  expect(well.said).toMatch(/\ntoken +ok +1\.5 s +the catalog has identity\nclean +ok/);
+  expect(well.said.split('\n')[0]).toMatch(mentions('admin', 'Keystone/keystone', 'Job/openstack-verify-', 'default'));
+  expect(well.said).toMatch(/\ntoken .* 1\.5 s +the catalog has identity\nclean /);
+  expect(well.said).not.toContain('kubectl logs');
 
   const ill = await verified(line('token', false, 'the catalog has no image'));
   expect(ill.code).toBe(1);
-  expect(ill.said).toMatch(/\ntoken +FAILED +1\.5 s +the catalog has no image\nits log: kubectl logs .*=keystone /);
-  expect(ill.said).toContain('all 3 resources are Ready');
+  expect(ill.said).toMatch(/\ntoken .* 1\.5 s +the catalog has no image\n.*kubectl logs .*=keystone /);
+  // The output ends with that of `why`, which counts the resources.
+  expect(ill.said.trimEnd().split('\n').at(-1)).toMatch(mentions(3));
 
-  expect((await verified()).said).toMatch(/it did no step: a library has a word to say \(kubectl logs/);
+  expect((await verified()).said).toMatch(/a library has a word to say.*kubectl logs/);
 
   cloud.world.faults.begin('quota-exceeded');
-  expect((await verified()).said).toMatch(/it cannot begin yet: .*exceeded quota/);
+  expect((await verified()).said).toContain('exceeded quota');
   cloud.world.faults.end('quota-exceeded');
 
   // It runs as the user admin, and no password is in it.

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { mentioning } from '../../../test/support/messages.ts';
 import type { KubeClient, KubeList, ListOptions, WatchEvent, WatchOptions } from '../../kube/client.ts';
 import { ApiError } from '../../kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
@@ -189,7 +190,7 @@ describe('Reflector, where etcd may have been put back to an earlier copy', () =
     await clock.advance(given.at);
     expect(names()).toEqual(['a']);
     expect(watches.map(({ resourceVersion }) => resourceVersion)).toEqual(['10', '4']);
-    expect(wentBack).toEqual(['pods are listed at version 4, 10 was known']);
+    expect(wentBack).toEqual([mentioning('pods', 4, 10)]);
   });
 
   it('lists anew after a watch that was closed, when one object comes of an earlier version', async () => {
@@ -201,7 +202,7 @@ describe('Reflector, where etcd may have been put back to an earlier copy', () =
     expect(lists.map(({ limit }) => limit)).toEqual([100, 1, 200]);
     expect(names()).toEqual(['a']);
     expect(watches.at(-1)?.resourceVersion).toBe('20');
-    expect(wentBack).toEqual(['pods are listed at version 20, 30 was known']);
+    expect(wentBack).toEqual([mentioning('pods', 20, 30)]);
   });
 
   it('lists what is in doubt at once, whatever it does, and tells when that is done', async () => {
@@ -289,7 +290,7 @@ describe('Reflector, health', () => {
     expect(reflector.lastActivityMs()).toBe(89_999);
     await clock.advance(1);
     expect(starts()).toEqual([0, 150_000]);
-    expect(errors).toEqual([new ApiError('Network', 'watch pods: silent for 90 s')]);
+    expect(errors).toMatchObject([{ reason: 'Network', message: mentioning('pods', 90) }]);
   });
 
   it('ends at once when its signal aborts between the list and the watch', async () => {

@@ -1,5 +1,6 @@
 import pino from 'pino';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { mentioning } from '../../../test/support/messages.ts';
 import type { GetOptions, KubeClient } from '../../kube/client.ts';
 import { ApiError } from '../../kube/errors.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
@@ -42,7 +43,7 @@ describe('An answer of the API server', () => {
     { verb: 'replace', ask: (client: KubeClient) => client.replace(Builtin.Secret, secret('1')) },
     { verb: 'mergePatch', ask: (client: KubeClient) => client.mergePatch(Builtin.Secret, ref, {}) },
   ])('to $verb proves that etcd went back when it is older than what was known', async ({ ask }) => {
-    expect(await told('100', '99', ask)).toEqual(['secrets openstack/keystone is at version 99, 100 was known']);
+    expect(await told('100', '99', ask)).toEqual([mentioning('secrets', 'openstack/keystone', 99, 100)]);
     expect(await told('99', '100', ask)).toEqual([]);
     expect(await told('99', '99', ask)).toEqual([]);
     expect(await told(undefined, '99', ask)).toEqual([]);
@@ -104,20 +105,24 @@ describe('What is known, once etcd was put back', () => {
     });
   });
 
-  const logged = (text: string): number => lines.filter((line) => line.includes(text)).length;
+  const logged = (level: 'warn' | 'error') =>
+    lines
+      .map((line) => JSON.parse(line) as { level: number })
+      .filter((line) => line.level === pino.levels.values[level]);
 
   it('is listed anew once, and may be acted on then', async () => {
     expect(await rewind.settled()).toBe(true);
-    rewind.notice('secrets a/b is at version 4, 9 was known', about);
+    rewind.notice('first proof', about);
     rewind.notice('another proof of the same', about);
     let isSettled: boolean | undefined;
     void rewind.settled().then((is) => (isSettled = is));
-    expect(rewind.problem).toMatch(/secrets a\/b is at version 4, 9 was known.*not everything is listed anew/);
+    expect(rewind.problem).toContain('first proof');
+    expect(rewind.problem).not.toContain('kube-apiserver');
     expect(nothingIsUndone({ rewind })()).toBe(rewind.problem);
     await clock.advance(0);
     expect([isSettled, lists, noticed, mended]).toEqual([true, 1, 1, 1]);
     expect(rewind.problem).toBeUndefined();
-    expect(logged('put back to an earlier state')).toBe(1);
+    expect(logged('warn')).toMatchObject([{ why: 'first proof' }]);
   });
 
   it('is not acted on while the API server lists what was undone, and a person is told what to do', async () => {
@@ -127,8 +132,8 @@ describe('What is known, once etcd was put back', () => {
     void rewind.settled().then((is) => (isSettled = is));
     await clock.advance(600_000);
     expect([isSettled, lists]).toEqual([undefined, 0]);
-    expect(rewind.problem).toMatch(/every kube-apiserver has to be started anew/);
-    expect(logged('every kube-apiserver has to be started anew')).toBe(1);
+    expect(rewind.problem).toContain('kube-apiserver');
+    expect(logged('error')).toMatchObject([{ msg: rewind.problem }]);
     server = { cached: '51', live: '51' };
     await clock.advance(15_000);
     expect([isSettled, lists, rewind.problem]).toEqual([true, 1, undefined]);
@@ -138,7 +143,7 @@ describe('What is known, once etcd was put back', () => {
     server = new ApiError('Network', 'refused');
     rewind.notice('the Lease is older', about);
     await clock.advance(300_000);
-    expect([lists, logged('every kube-apiserver')]).toEqual([0, 0]);
+    expect([lists, logged('error')]).toEqual([0, []]);
     server = { cached: '40', live: '50' };
     await clock.advance(1_000);
     expect([lists, rewind.problem]).toEqual([1, undefined]);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { mentions } from '../../../test/support/messages.ts';
 import { digest } from '../../../test/support/scope.ts';
 import { Builtin, resourceName, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
@@ -113,9 +114,7 @@ describe('a resource whose spec is larger than any that is read', () => {
   const kept = slim(glance.type)(object(glance.type, 'g', { spec: { image: 'own', extraConfig } }));
 
   it('says so, and what to take out', () => {
-    expect(parse(glance, kept)).toBe(
-      'spec: it is 1031 KiB large, and none above 128 KiB is read: take options out of extraConfig',
-    );
+    expect(parse(glance, kept)).toMatch(mentions('spec', 1031, 128, 'extraConfig'));
   });
 
   it('has its other fields, for the resources that use it', () => {

@@ -308,7 +308,7 @@ describe('Store, indexes', () => {
   });
 
   it('refuses an index that nobody declared', () => {
-    expect(() => indexed().byIndex('teir', 'x')).toThrow('no index teir');
+    expect(() => indexed().byIndex('teir', 'x')).toThrow('teir');
   });
 });
 

@@ -2,6 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { mentions } from '../../../test/support/messages.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { loadKubeConfig } from './config.ts';
 
@@ -81,14 +82,12 @@ describe('loadKubeConfig', () => {
   });
 
   it.each([
-    { what: 'the context', from: 'current-context: one', to: 'current-context: absent', message: 'no context absent' },
-    { what: 'the cluster', from: 'cluster: c,', to: 'cluster: gone,', message: 'no cluster gone' },
-    { what: 'the user', from: 'name: u,', to: 'name: v,', message: 'no user u' },
-    { what: 'any context', from: 'current-context: one', to: '', message: 'no current-context' },
-  ])('names the file and what is missing: $what', async ({ from, to, message }) => {
+    { what: 'the context', from: 'current-context: one', to: 'current-context: absent', facts: ['context', 'absent'] },
+    { what: 'the cluster', from: 'cluster: c,', to: 'cluster: gone,', facts: ['cluster', 'gone'] },
+    { what: 'the user', from: 'user: u', to: 'user: unlisted', facts: ['user', 'unlisted'] },
+    { what: 'any context', from: 'current-context: one', to: '', facts: ['current-context'] },
+  ])('names the file and what is missing: $what', async ({ from, to, facts }) => {
     const file = await write('config', kubeconfig.replace(from, to));
-    await expect(loadKubeConfig({ clock, kubeconfig: file, env: {} })).rejects.toThrow(
-      `kubeconfig ${file}: ${message}`,
-    );
+    await expect(loadKubeConfig({ clock, kubeconfig: file, env: {} })).rejects.toThrow(mentions(file, ...facts));
   });
 });

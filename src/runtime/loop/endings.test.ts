@@ -61,11 +61,15 @@ describe('a namespace that is being deleted', () => {
       expect(conditionOf(cr(kind), 'Ready')).toMatchObject({
         status: 'False',
         reason: 'NamespaceTerminating',
-        message: 'Namespace/cloud is being deleted',
+        message: expect.stringContaining('Namespace/cloud'),
       });
     expect(conditionOf(cr('Keystone'), 'Stalled')?.status).toBe('False');
-    const told = lines.map((line) => JSON.parse(line) as { level: string; msg: string; reason?: string; err?: object });
-    expect(told.filter(({ msg }) => msg.includes('is being deleted: nothing new'))).toHaveLength(1);
+    const told = lines.map(
+      (line) => JSON.parse(line) as { level: string; namespace?: string; reason?: string; err?: object },
+    );
+    expect(
+      told.filter(({ namespace: name, reason }) => name === namespace && reason === 'NamespaceTerminating'),
+    ).toHaveLength(1);
     // Beside that its password was deleted, of which nobody knew yet that all goes.
     const other = told.filter(
       ({ level, reason, err }) => (level !== 'info' && reason !== 'SecretLost') || err !== undefined,

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { mentioning } from '../../../test/support/messages.ts';
 import type { Kind } from '../../machines/engine/kind.ts';
 import type { Outage } from '../../machines/engine/status/outages.ts';
 import type { Needs } from '../../machines/engine/status/remedies.ts';
@@ -42,7 +43,11 @@ describe('what is told of a look', () => {
       passage('x', 'DBCreated'),
     ]);
     expect(news.notes).toEqual([
-      { type: 'Normal', reason: 'DBCreated', message: 'Pending → DBCreated: because; because' },
+      {
+        type: 'Normal',
+        reason: 'DBCreated',
+        message: mentioning('Pending', 'DBCreated', 'because; because'),
+      },
     ]);
     expect(news.passages).toHaveLength(2);
   });

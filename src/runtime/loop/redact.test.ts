@@ -69,7 +69,7 @@ describe('the Redactor', () => {
     const { redactor, reads } = withSecrets({ a: { a: base64(lines) }, b: { b: base64(lines) }, c: {} });
     const [clean] = await redactor.clean([pod('p', 'some log')], of('a', 'b', 'c'), signal);
     expect([saidBy(clean), reads()]).toEqual([
-      expect.stringMatching(/^its log is not told, as its Secrets hold more/),
+      expect.stringMatching(/^(?!.*(some log|--allowed-images)).*kubectl logs/),
       2,
     ]);
   });
@@ -135,7 +135,7 @@ describe('the Redactor', () => {
     const status = { initContainerStatuses: [{ ...one, state: { terminated } }] };
     const clean = await redactor.clean([begun, { ...pod('q', '', labels), status }], of(), signal);
     expect(JSON.stringify(clean)).not.toContain('drow');
-    const said = { exitCode: 3, message: expect.stringContaining('its image is not allowed') };
+    const said = { exitCode: 3, message: expect.stringContaining('--allowed-images') };
     expect(clean).toMatchObject([
       { status: { containerStatuses: [{ state: { waiting: { reason } }, lastState: { terminated: said } }] } },
       { status: { initContainerStatuses: [{ state: { terminated: said } }] } },

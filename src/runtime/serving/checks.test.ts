@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { mentions } from '../../../test/support/messages.ts';
 import { Builtin } from '../../kube/object.ts';
 import type { Clock } from '../../kube/ports.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
@@ -13,33 +14,31 @@ const watch = (type: (typeof Builtin)['Pod' | 'Deployment'], isSynced: boolean, 
 
 describe('the checks', () => {
   it.each([
-    { silence: 300_000, synced: true, says: undefined },
-    { silence: 300_001, synced: true, says: 'no word for 300 s of deployments.apps' },
-    { silence: Infinity, synced: false, says: undefined },
-  ])('say $says of a watch that is silent for $silence ms (synced: $synced)', ({ silence, synced, says }) => {
+    { silence: 300_000, synced: true, problem: undefined },
+    { silence: 300_001, synced: true, problem: mentions(300, 'deployments.apps') },
+    { silence: Infinity, synced: false, problem: undefined },
+  ])('check a watch that is silent for $silence ms (synced: $synced)', ({ silence, synced, problem }) => {
     const reflectors = [watch(Builtin.Pod, true, 5), watch(Builtin.Deployment, synced, silence)];
-    expect(watchesAreAlive(() => reflectors)()).toBe(says);
+    expect(watchesAreAlive(() => reflectors)()).toEqual(problem && expect.stringMatching(problem));
   });
 
   it('name the caches that are not synced', () => {
     const reflectors = [watch(Builtin.Pod, true, 5), watch(Builtin.Deployment, false, 5)];
-    expect(cachesAreSynced(() => reflectors)()).toBe('not listed yet: deployments.apps');
+    expect(cachesAreSynced(() => reflectors)()).toMatch(/^(?!.*(pods|kubectl)).*deployments\.apps/);
     expect(cachesAreSynced(() => reflectors.slice(0, 1))()).toBeUndefined();
   });
 
   it('name the types that the cluster does not know, and the command that brings them, synced before or not', () => {
     const reflectors = [watch(Builtin.Pod, false, 5), watch(Builtin.Deployment, true, 5, false)];
-    expect(cachesAreSynced(() => reflectors)()).toBe(
-      'the cluster does not know deployments.apps: kubectl apply -k crds/',
-    );
+    expect(cachesAreSynced(() => reflectors)()).toMatch(mentions('deployments.apps', 'kubectl apply -k crds/'));
   });
 
   it.each([
-    { since: undefined, says: undefined },
-    { since: 20_000, says: undefined },
-    { since: 31_000, says: 'leading, but the lease was last renewed 31 s ago' },
-  ])('say $says of a lease that was renewed $since ms ago', ({ since, says }) => {
-    expect(leaseIsSane({ sinceRenewalMs: () => since })()).toBe(says);
+    { since: undefined, problem: undefined },
+    { since: 20_000, problem: undefined },
+    { since: 31_000, problem: mentions(31) },
+  ])('check a lease that was renewed $since ms ago', ({ since, problem }) => {
+    expect(leaseIsSane({ sinceRenewalMs: () => since })()).toEqual(problem && expect.stringMatching(problem));
   });
 
   it('notice that the event loop stood still, and forget it after a while', async () => {
@@ -59,7 +58,7 @@ describe('the checks', () => {
     stalledMs = 0;
     await world.advance(7_000);
     expect(loop.lagMs()).toBe(6_000);
-    expect(check()).toBe('the event loop stood still for 6000 ms');
+    expect(check()).toMatch(mentions(6000));
     await world.advance(10_000);
     expect(check()).toBeUndefined();
 

@@ -1,6 +1,7 @@
 import { Agent, get, type IncomingMessage } from 'node:http';
 import { Registry, Gauge } from 'prom-client';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { mentions } from '../../../test/support/messages.ts';
 import { systemClock } from '../system.ts';
 import type { Check } from './checks.ts';
 import { serveHttp, type HttpServer } from './http.ts';
@@ -70,9 +71,7 @@ describe('the HTTP server', () => {
 
   it('says why it cannot listen', async () => {
     const options = { clock: systemClock, port: server.port, health, readiness, metrics: new Registry() };
-    await expect(serveHttp(options)).rejects.toThrow(
-      'EADDRINUSE): another process has this port; choose one with --http-port or --web-port',
-    );
+    await expect(serveHttp(options)).rejects.toThrow(mentions('EADDRINUSE', '--http-port', '--web-port'));
   });
 });
 

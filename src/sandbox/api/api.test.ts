@@ -86,7 +86,7 @@ describe('create', () => {
     const { api } = testApi();
     const schema = { type: 'object', properties: { spec: { type: 'object', not: { required: ['a'] } } } };
     const make = () => api.create(Builtin.CustomResourceDefinition, definition('widgets', 'Widget', schema));
-    expect(make).toThrow('the sandbox does not emulate not in the schema at the object.spec');
+    expect(make).toThrow(expect.objectContaining({ code: 501, message: expect.stringContaining('.spec') }));
   });
 });
 

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { mentioning, mentions } from '../../../test/support/messages.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { isReady, phaseOf } from '../controllers/pods.ts';
 import { recordAt } from '../json.ts';
@@ -109,9 +110,7 @@ it('a fault of a component that there is not says so, and names those that there
   const { clock, faults, api } = await running();
   faults.begin('pod-crash:apii');
   faults.begin('pod-crash:api');
-  expect(faults.doubts).toEqual([
-    "pod-crash:apii does nothing yet: there is no component 'apii'; there are keystone-api",
-  ]);
+  expect(faults.doubts).toEqual([mentioning('pod-crash:apii', 'keystone-api')]);
   api.create(
     Builtin.Pod,
     object(Builtin.Pod, 'late', {
@@ -124,13 +123,13 @@ it('a fault of a component that there is not says so, and names those that there
 });
 
 it.each([
-  ['node-lost:three', "there is no Node 'three'; there are one, two"],
-  ['volume-lost:data', "there is no PersistentVolumeClaim 'data'; there are none"],
-  ['quota-exceeded:pod', "there is no resource 'pod'; there are "],
-  ['pod-lost:api', "there is no fault 'pod-lost'; there are "],
-  ['node-lost', 'node-lost wants to know which: node-lost:NODE'],
-])('refuses %s: %s', async (fault, says) => {
+  ['node-lost:three', ['Node', 'three', 'one, two']],
+  ['volume-lost:data', ['PersistentVolumeClaim', 'data']],
+  ['quota-exceeded:pod', ['pods', 'secrets']],
+  ['pod-lost:api', ['pod-lost', 'pod-crash']],
+  ['node-lost', ['node-lost:NODE']],
+])('refuses %s', async (fault, facts) => {
   const { faults } = await running();
-  expect(() => faults.begin(fault)).toThrow(says);
+  expect(() => faults.begin(fault)).toThrow(mentions(...facts));
   expect(faults.list).toEqual([]);
 });

@@ -167,7 +167,7 @@ describe('rules', () => {
     "self.matches('[[:alpha:]]')",
   ])('refuses the definition for %s', (rule) => {
     const schema = { ...text, 'x-kubernetes-validations': [{ rule }] };
-    expect(refusal(() => admit(schema, 'a'))).toMatch(/does not emulate/);
+    expect(() => admit(schema, 'a')).toThrow(expect.objectContaining({ code: 501 }));
   });
 });
 

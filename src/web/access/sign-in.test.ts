@@ -65,6 +65,9 @@ async function get(path: string, cookie: string) {
   return { status: answer.status, text: await answer.text(), headers: answer.headers };
 }
 
+/** The class of the paragraph in which a page reports an error. */
+const failure = 'class="sentence failed"';
+
 describe('signing in', () => {
   it('is asked of who opens a page, and said to who asks the API', async () => {
     const page = await fetch(`${server.url}/`, { redirect: 'manual' });
@@ -89,9 +92,9 @@ describe('signing in', () => {
 
   it.each([
     ['token=bad', {}, 401, 'nobody knows'],
-    ['token=', {}, 400, 'That is no token'],
-    ['token=a%0d%0aSet-Cookie:x', {}, 400, 'That is no token'],
-    ['token=good', { Origin: 'http://elsewhere.example' }, 403, 'on this page itself'],
+    ['token=', {}, 400, failure],
+    ['token=a%0d%0aSet-Cookie:x', {}, 400, failure],
+    ['token=good', { Origin: 'http://elsewhere.example' }, 403, '<!doctype html>'],
   ])('refuses %s with %j', async (body, headers, status, said) => {
     const answer = await post('/sign-in', body, headers);
     expect([answer.status, answer.headers.get('set-cookie')]).toEqual([status, null]);
@@ -112,10 +115,10 @@ describe('signing in', () => {
   ])('is asked again $what, and the page says why', async ({ happens }) => {
     const cookie = await signedIn();
     expect((await get('/', cookie)).status).toBe(200);
-    expect((await get('/sign-in', cookie)).text).not.toContain('Your session is over');
+    expect((await get('/sign-in', cookie)).text).not.toContain(failure);
     await happens();
     expect((await get('/', cookie)).status).toBe(303);
-    expect((await get('/sign-in', cookie)).text).toContain('Your session is over');
+    expect((await get('/sign-in', cookie)).text).toContain(failure);
   });
 
   it('more often than ten times ends the oldest session of that user', async () => {

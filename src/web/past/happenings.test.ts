@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { mentioning } from '../../../test/support/messages.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import type { Outage } from '../../machines/engine/status/outages.ts';
 import { happeningsOf } from './happenings.ts';
@@ -57,7 +58,7 @@ describe('an outage', () => {
   it('of one resource alone says what brought it about', () => {
     expect(happeningsOf([userOfUser], all)[0]).toMatchObject({
       name: 'n',
-      why: 'MariaDB/db was Degraded: Pod/db-0 is ill',
+      why: mentioning('MariaDB/db', 'Degraded', 'Pod/db-0 is ill'),
       outage: { from: '2026-01-01T02:00:09Z' },
     });
   });

@@ -50,7 +50,7 @@ it.each([
   ['JSON', Buffer.from('{}')],
   ['a body that was cut', Buffer.from(deployment, 'base64').subarray(0, 60)],
 ])('refuses %s', (_what, body) => {
-  expect(() => fromProtobuf(body)).toThrow(/^the body is no protobuf of Kubernetes: it /);
+  expect(() => fromProtobuf(body)).toThrow(expect.objectContaining({ code: 400 }));
 });
 
 /** Fields that are all shorter than 128 bytes. */

@@ -1,0 +1,110 @@
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { conditionOf, namespace, withOther } from '../../test/support/cloud.ts';
+import { stableText } from '../../test/support/messages.ts';
+import { bringUp, cloud, err, lead, openTerminal, out, override, say } from '../../test/support/terminal.ts';
+import { ApiError } from '../kube/errors.ts';
+import { Builtin } from '../kube/object.ts';
+
+// Holds the wording of the commands that act on a cloud. The snapshots of run*.test.ts cover the other commands.
+// After you change a message, run `vitest -u` and review the difference.
+
+beforeEach(() => openTerminal());
+afterEach(() => cloud.world.stop());
+
+/** Runs a command, declines its questions, and compares its exit code and output with the snapshot file. */
+async function expectTranscript(command: string, situation?: string): Promise<void> {
+  let questions = '';
+  override({
+    ask: (question) => {
+      questions += `${question}\n`;
+      return Promise.resolve(false);
+    },
+  });
+  const code = await say(...command.split(' '));
+  const text = `${out}${questions}${err}exit code ${code}`
+    .replaceAll(/openstack-verify-\w+/g, 'openstack-verify-<suffix>')
+    .replaceAll(/\d+ B\b/g, '<size>');
+  expect(stableText(text)).toMatchSnapshot(situation === undefined ? command : `${command}, ${situation}`);
+}
+
+it('without an operator', async () => {
+  await expectTranscript('ui');
+  await expectTranscript('uninstall keystone/keystone');
+  await cloud.apply('MariaDB', 'mariadb', {}, { finalizers: ['openstack.k8s.io/operator'] });
+  await expectTranscript('backup');
+  await expectTranscript('clouds-yaml');
+  await expectTranscript('adopt mariadb');
+  await expectTranscript('uninstall -n operator');
+  await expectTranscript('uninstall --yes --timeout 2m');
+
+  const { admin } = cloud;
+  const client = withOther(admin, {
+    list: (type, options) =>
+      options?.namespace === undefined ? Promise.reject(new ApiError('Forbidden', 'no')) : admin.list(type, options),
+  });
+  override({ connect: () => Promise.resolve({ client, namespace }) });
+  await expectTranscript('uninstall -n operator', 'without cluster-wide permissions');
+});
+
+it.each([
+  { secret: 'without an owner', isControlled: false },
+  { secret: 'of another controller', isControlled: true },
+])('with a conflicting Secret $secret', async ({ isControlled }) => {
+  const { apiVersion, kind, metadata } = await cloud.apply('Memcached', 'memcached');
+  const ownerReferences = [{ apiVersion, kind, name: metadata.name, uid: metadata.uid!, controller: true }];
+  await cloud.admin.create(Builtin.Secret, {
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { namespace, name: 'mariadb-root-password', ...(isControlled ? { ownerReferences } : {}) },
+  });
+  await lead();
+  await cloud.apply('MariaDB', 'mariadb');
+  await cloud.clock.until(() => conditionOf(cloud.cr('MariaDB', 'mariadb'), 'Stalled')?.reason === 'NameConflict');
+  await expectTranscript('adopt mariadb');
+  if (!isControlled) await expectTranscript('adopt mariadb --yes');
+});
+
+it('from a running cloud to its removal', async () => {
+  await bringUp();
+  const { admin } = cloud;
+
+  await say('clouds-yaml');
+  expect(err).toMatchSnapshot('clouds-yaml');
+  const client = withOther(admin, {
+    get: (type, ...rest) =>
+      type.kind === 'Secret' ? Promise.reject(new ApiError('Forbidden', 'no')) : admin.get(type, ...rest),
+  });
+  override({ connect: () => Promise.resolve({ client, namespace }) });
+  await expectTranscript('clouds-yaml', 'without permission to get Secrets');
+  override({ connect: () => Promise.resolve({ client: admin, namespace }), kubectl: () => Promise.resolve(1) });
+  await expectTranscript('backup', 'interrupted');
+
+  const step = (ok: boolean): string => JSON.stringify({ step: 'token', ok, seconds: 1.5, said: 'details' });
+  for (const [situation, log] of Object.entries({ passed: step(true), failed: step(false), 'no steps': 'a crash' })) {
+    override({ answerOf: () => Promise.resolve(`${log}\n`) });
+    await expectTranscript('verify', situation);
+  }
+
+  await expectTranscript('leftovers', 'none');
+  await expectTranscript('leftovers --delete keystone/keystone', 'the resource exists');
+  await expectTranscript('uninstall');
+
+  const memcached = [cloud.typeOf('Memcached'), { namespace, name: 'memcached' }] as const;
+  await admin.mergePatch(...memcached, { metadata: { finalizers: ['example.com/backup'] } });
+  await say('uninstall', '--yes', '--timeout', '5m');
+  expect(out.split('\n').findLast((line) => line.includes('example.com/backup'))).toMatchSnapshot(
+    'uninstall, foreign finalizer',
+  );
+  await admin.mergePatch(...memcached, { metadata: { finalizers: [] } });
+  await say('uninstall', '--yes');
+  await cloud.clock.advance(60_000);
+  await expectTranscript('uninstall', 'all resources deleted');
+
+  await expectTranscript('leftovers');
+  await expectTranscript('leftovers --delete');
+  await expectTranscript('leftovers --delete mariadb/mariadb -A');
+  await expectTranscript('leftovers --delete mariadb/mariadb');
+  await cloud.apply('Keystone', 'second', { adminPasswordSecretName: 'keystone-admin-password' });
+  await expectTranscript('leftovers --delete keystone/keystone', 'in use');
+  await expectTranscript('clouds-yaml', 'Keystone is unavailable');
+});
