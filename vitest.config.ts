@@ -23,7 +23,8 @@ const unit: ProjectOptions[] = [
     // Test files share their worker, so that modules are loaded and optimized once.
     isolate: false,
     setupFiles: ['test/support/unit-setup.ts'],
-    ...timeout(15),
+    // A hanging test fails within a minute. The watchdog in the setup file also applies this limit to endless loops.
+    ...timeout(0.75),
   },
 ];
 

@@ -1,6 +1,6 @@
 import { globSync, readFileSync } from 'node:fs';
+import { analyse } from 'scslre';
 import { expect, it } from 'vitest';
-import { costOf, dullTexts } from '../test/support/cost.ts';
 
 /** Regular expressions of the source, by the place where they stand. */
 function patterns(): Map<string, RegExp> {
@@ -11,19 +11,28 @@ function patterns(): Map<string, RegExp> {
     for (const [index, line] of readFileSync(file, 'utf8').split('\n').entries()) {
       if (/^\s*(\*|\/[/*])/.test(line)) continue;
       for (const [, source = '', flags = ''] of line.matchAll(literal))
-        found.set(`${file}:${index + 1} ${source}`, new RegExp(source, `${flags.replace('g', '')}g`));
+        found.set(`${file}:${index + 1} ${source}`, new RegExp(source, flags));
     }
   }
   return found;
 }
 
-it('no regular expression takes more than its time for a text that somebody chose: one thread serves all namespaces', () => {
+/** True if static analysis finds an input for which matching takes more than linear time (ReDoS). */
+function isSuperLinear(pattern: RegExp): boolean {
+  return analyse(pattern).reports.length > 0;
+}
+
+it.each([
+  { source: '^(a+)+$', cause: 'exponential backtracking' },
+  { source: '^\\d+\\w*$', cause: 'polynomial backtracking' },
+  { source: '\\s+$', cause: 'a new scan from every position' },
+])('detects $cause in $source', ({ source }) => {
+  expect(isSuperLinear(new RegExp(source))).toBe(true);
+});
+
+// One thread serves all namespaces, so a slow match on user input would block every other user.
+it('finds no regular expression with super-linear run time in the operator', () => {
   const all = patterns();
   expect(all.size).toBeGreaterThan(80);
-  const texts = dullTexts(4000);
-  const slow = [...all].filter(([, pattern]) =>
-    // By the square of the length it would be ten.
-    texts.some((text) => costOf(() => void text.replaceAll(pattern, '')) > 2),
-  );
-  expect(slow.map(([place]) => place)).toEqual([]);
+  expect([...all].filter(([, pattern]) => isSuperLinear(pattern)).map(([place]) => place)).toEqual([]);
 });
