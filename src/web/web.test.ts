@@ -15,14 +15,11 @@ const ask: Pages['ask'] = (path, init) => pages.ask(path, init);
 
 async function open(next: TestCloud): Promise<void> {
   cloud = next;
-  const { view } = await cloud.start();
-  pages = await openPages(cloud, view, (request) => access(request));
+  access = everybody;
+  pages = await openPages(cloud, (await cloud.start()).view, (request) => access(request));
 }
 
-beforeEach(async () => {
-  access = everybody;
-  await open(await testCloud());
-});
+beforeEach(async () => open(await testCloud()));
 afterEach(() => pages.close());
 
 /** Switches to a new cluster with a Ready Keystone. */
