@@ -113,7 +113,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   it('refuses names from which no child can be named', () => {
     const [rule] = whole['x-kubernetes-validations'] ?? [];
     const most = kind.declaration.longestName ?? 32;
-    expect(rule?.message).toEqual(mentioning('metadata.name', String(most)));
+    expect(rule?.message).toEqual(mentioning('metadata.name', most));
     const pattern = new RegExp(/matches\('(.+)'\)/.exec(rule?.rule ?? '')?.[1] ?? 'none');
     expect(rule?.rule).toContain(`size() <= ${most}`);
     const admitted = (candidate: string) => candidate.length <= most && pattern.test(candidate);

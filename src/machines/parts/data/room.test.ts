@@ -11,5 +11,5 @@ it.each([
   const df = `echo "Filesystem 1024-blocks Used Available Capacity Mounted on"; echo "/dev/x ${kib} 1 ${free} 1% /data"`;
   const ended = new Shell({ df }).run(roomAt('/data'));
   expect(ended.status).toBe(status);
-  expect(ended.stdout).toEqual(status === 0 ? '' : mentioning('400', '10240', 'spec.storage.size'));
+  expect(ended.stdout).toEqual(status === 0 ? '' : mentioning(400, 10240, 'spec.storage.size'));
 });

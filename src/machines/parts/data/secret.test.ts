@@ -161,7 +161,7 @@ describe('rotation', () => {
   it('follows a changed interval', () => {
     expect(timed.look(scope({ objects: [made()], spec: { hours: 1 }, now: now + hour })).due).toMatchObject({
       verb: 'rotate',
-      why: mentioning('1'),
+      why: mentioning(1),
     });
   });
 

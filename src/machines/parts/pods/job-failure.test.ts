@@ -34,7 +34,7 @@ describe('a Job that failed', () => {
     expect(early).toMatchObject({ is: 'failed', settled: false, wakeAt: now + seconds * 1000, failures: attempt });
     expect(early.due).toBeUndefined();
     const late = look({ objects: [failed(attempt)], now: now + seconds * 1000 });
-    expect(late.due).toMatchObject({ verb: 'delete', uid: 'uid-of-job', why: mentioning(String(attempt + 1)) });
+    expect(late.due).toMatchObject({ verb: 'delete', uid: 'uid-of-job', why: mentioning(attempt + 1) });
   });
 
   it.each([
@@ -55,7 +55,7 @@ describe('a Job that failed', () => {
   it('counts past its deadline as failed, and says so', () => {
     const found = look({ objects: [failed(1, { reason: 'DeadlineExceeded' })], settings: { jobDeadlineSeconds: 60 } });
     expect(found).toMatchObject({ is: 'failed', reason: 'JobDeadlineExceeded' });
-    expect(found.message).toContain('60');
+    expect(found.message).toEqual(mentioning(60));
   });
 
   it('counts on when it is made again for the same key, and from 1 for another', () => {

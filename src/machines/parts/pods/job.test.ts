@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { mentioning, numbersIn } from '../../../../test/support/messages.ts';
-import { digest, live, now, otherDigest, pod } from '../../../../test/support/scope.ts';
+import { live, now, otherDigest, pod } from '../../../../test/support/scope.ts';
 import {
   type Spec,
   given,

@@ -88,7 +88,7 @@ describe('a Deployment', () => {
     expect(api.look(scope({ objects: [...objects, crash] }))).toMatchObject({
       reason: 'CrashLoopBackOff',
       by: { kind: 'Pod' },
-      message: mentioning('Deployment/a-api', 'Pod/a-api-x', 'CrashLoopBackOff', '42', 'boom'),
+      message: mentioning('Deployment/a-api', 'Pod/a-api-x', 'CrashLoopBackOff', 42, 'boom'),
     });
     const conditions = [{ type: 'ReplicaFailure', status: 'True', reason: 'FailedCreate', message: 'exceeded quota' }];
     expect(api.look(scope({ objects: [stored(api, {}, { ...up, availableReplicas: 0, conditions })] }))).toMatchObject({
@@ -147,7 +147,7 @@ describe('a Deployment', () => {
     const changed = stored(api, {}, up);
     (changed['spec'] as { replicas: number }).replicas = 7;
     const { due } = api.look(scope({ objects: [changed] }));
-    expect(due).toMatchObject({ verb: 'apply', why: mentioning('spec.replicas', '7', '1') });
+    expect(due).toMatchObject({ verb: 'apply', why: mentioning('spec.replicas', 7, 1) });
     expect(due).not.toMatchObject({ cause: expect.anything() });
   });
 
