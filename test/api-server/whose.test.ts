@@ -13,7 +13,7 @@ let bench: Awaited<ReturnType<typeof apiBench>>;
 beforeAll(async () => (bench = await apiBench()));
 afterAll(() => bench?.end());
 
-describe.concurrent('what somebody has put there who may do nothing else', () => {
+describe.concurrent('an object that a user with only the create permission added', () => {
   it('is used for nothing and stays as it is, is told, and when it goes all comes up', async () => {
     const scene = new Scene(bench, await bench.namespace());
     const maker = await personWho(scene, 'create', 'secrets');

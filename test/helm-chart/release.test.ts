@@ -13,7 +13,7 @@ afterAll(() => cluster?.stop());
 const helm = (...args: string[]): string => runHelm('--kubeconfig', cluster.kubeconfig, ...args);
 
 describe('a release on a cluster', () => {
-  it('is installed, changed, taken back and taken away, and no cloud with it', () => {
+  it('keeps control planes and CRDs through an upgrade, a rollback and an uninstall', () => {
     const at = ['-n', 'openstack-operator'];
     helm('install', release, chart, ...at, '--create-namespace', '--wait', '--timeout', '3m');
     cluster.ask('create', 'namespace', 'openstack');
@@ -71,12 +71,12 @@ describe('a release on a cluster', () => {
     const mayRead = (of: string, where: string): string => {
       const account = `--as=system:serviceaccount:${of}:openstack-operator`;
       const asked = ['--kubeconfig', cluster.kubeconfig, 'auth', 'can-i', 'get', 'secrets', account, '-n', where];
-      // It ends with 1 where the answer is no.
+      // kubectl exits with 1 if the answer is no.
       return String(spawnSync(cluster.kubectl, asked).stdout).trim();
     };
     for (const namespace of ['one', 'another']) {
       const at = ['-n', namespace, '--create-namespace', '--set', 'scope=Namespace'];
-      // The kinds are the cluster's: whoever comes later shares them.
+      // CRDs are cluster-scoped, so later releases share them.
       const said = helm('install', release, chart, ...at, '--take-ownership', '--wait', '--timeout', '3m');
       expect(said).toContain(`kubectl apply -n ${namespace} `);
     }
