@@ -22,9 +22,11 @@ beforeEach(({ onTestFailed }) => {
 });
 
 it('has each member of a cluster on a node of its own', async () => {
-  for (const of of clusters) {
-    const pods = (await list(cloud, 'pods')).filter(({ metadata }) => new RegExp(`^${of}-[0-9]$`).test(metadata.name));
-    expect(new Set(pods.map(nodeOf)).size, of).toBe(nodes.length);
+  for (const name of clusters) {
+    const pods = (await list(cloud, 'pods')).filter(({ metadata }) =>
+      new RegExp(`^${name}-[0-9]$`).test(metadata.name),
+    );
+    expect(new Set(pods.map(nodeOf)).size, name).toBe(nodes.length);
   }
 });
 
