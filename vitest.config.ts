@@ -66,8 +66,9 @@ const integration: ProjectOptions[] = [
   // This project is last because its clusters keep running until Vitest exits.
   {
     name: 'integration:api-server',
-    // These files wait for real back-off timers and leases, store 120 MB of Secrets, or restore etcd.
-    ...testFiles('api-server', { nightlyOnly: ['bounds', 'let-in', 'mutation', 'rewind', 'told'] }),
+    // These files wait for real back-off timers and leases, store 120 MB of Secrets, restore etcd, or check only
+    // Kubernetes itself (`contract`).
+    ...testFiles('api-server', { nightlyOnly: ['bounds', 'contract', 'let-in', 'mutation', 'rewind', 'told'] }),
     globalSetup: ['test/api-server/setup.ts'],
     setupFiles: ['test/api-server/cluster.ts'],
     // Each worker starts a cluster.

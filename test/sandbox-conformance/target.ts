@@ -14,7 +14,9 @@ export function realTarget(kubeconfig: string): Target {
     key: decoded(user['client-key-data']),
   };
   const connection = connectTo({ url: cluster.server, tls });
-  return { ...connection, name: 'the real server', patienceMs: 30_000, close: () => Promise.resolve(connection.end()) };
+  // A namespace can wait a long time for deletion, because earlier scenarios have queued their own namespaces.
+  const patienceMs = 180_000;
+  return { ...connection, name: 'the real server', patienceMs, close: () => Promise.resolve(connection.end()) };
 }
 
 function decoded(data: string): string {
