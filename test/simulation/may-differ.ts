@@ -23,6 +23,14 @@ export function existence(...objects: readonly string[]): string[] {
   return objects.map((object) => `${keyOf(object)} exists`);
 }
 
+/**
+ * The runs and the existence of a Job whose input is changed and then reverted. If the operator observes the revert
+ * after deleting the old Job and before creating the new one, the checkpoint is still valid and no Job is created.
+ */
+export function revertedJob(name: string): string[] {
+  return [...jobRuns(name), ...existence(`Job/${name}`)];
+}
+
 /** These fields of an object, including their subfields. */
 export function fields(object: string, ...paths: readonly string[]): string[] {
   return paths.map((path) => `${keyOf(object)} ${path}`);

@@ -1,7 +1,7 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import type { Behaviour } from '../../src/sandbox/nodes/behaviour.ts';
 import { cloudCasts, everyKind, risen } from './clouds.ts';
-import { jobRuns } from './may-differ.ts';
+import { revertedJob } from './may-differ.ts';
 import type { Propagation, Stage, Workload } from './workload.ts';
 import { giving, isAtWork, type Cast } from './workloads.ts';
 
@@ -31,7 +31,7 @@ function takenBack(name: string, place: Place, job: string, behaviour: Behaviour
     name: `${name} taken back while ${job} ${behaviour === long ? 'runs' : 'cannot be had'}`,
     kinds: place.kinds,
     // Whether the Jobs run again for the old image depends on how far they got with the new image.
-    mayDiffer: { always: jobRuns(id, `${place.of}-db-sync`) },
+    mayDiffer: { always: [id, `${place.of}-db-sync`].flatMap(revertedJob) },
     isRestless: true,
     before: place.before,
     story: async (stage) => {

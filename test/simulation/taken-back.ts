@@ -1,6 +1,6 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import type { Behaviour } from '../../src/sandbox/nodes/behaviour.ts';
-import { jobRuns } from './may-differ.ts';
+import { revertedJob } from './may-differ.ts';
 import { at, hasCondition } from './truth.ts';
 import type { Meddling, Stage, Workload } from './workload.ts';
 
@@ -153,7 +153,7 @@ function takenBack(change: Change, moment: Moment, mishap = none): Workload {
     name: `keystone ${change.name} taken back ${moment.name}${mishap.name}`,
     kinds,
     // Whether it runs once more for the old is up to how far it had come when that was seen.
-    mayDiffer: { always: change.job === undefined ? [] : jobRuns(`keystone-${change.job}`) },
+    mayDiffer: { always: change.job === undefined ? [] : revertedJob(`keystone-${change.job}`) },
     isRestless: true,
     before: given,
     story: async (stage) => {
@@ -195,7 +195,7 @@ const atAnyMoment: Workload = {
   name: 'keystone changes taken back at any moment',
   kinds,
   // Each change of the image or the password that the operator observes runs a Job.
-  mayDiffer: { inRandomRuns: jobRuns('keystone-db-sync', 'keystone-db-create') },
+  mayDiffer: { inRandomRuns: ['keystone-db-sync', 'keystone-db-create'].flatMap(revertedJob) },
   isRestless: true,
   meddling: [image, secret, configuration, replicas].flatMap(({ make, takeBack }) => [make, takeBack]),
   before: given,
