@@ -92,6 +92,7 @@ export default defineConfig({
         collapsed: true,
         items: [
           page('Architecture', '/architecture'),
+          page('Run the tests', '/testing'),
           page('Model tests', '/model-testing'),
           page('Simulation', '/simulation'),
         ],
