@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, it } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
 import { Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
 import { Scene } from '../scenarios/bench.ts';
