@@ -9,7 +9,7 @@ import { openStackControlPlane } from '../src/machines/openstackcontrolplane.ts'
 import { systemClock as clock } from '../src/runtime/system.ts';
 import { isWrite, OperatorProcess, requests } from '../test/api-server/operator.ts';
 import { cpuSeconds } from './cpu.ts';
-import { shareOf, tellShare } from '../test/support/share.ts';
+import { shareOf, tellShare } from './share.ts';
 import { asInstalled, bringUp, build, idle, makeNamespace, onCluster, synced, wait, type Place } from './place.ts';
 
 const { values } = parseArgs({

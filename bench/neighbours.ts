@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { systemClock as clock } from '../src/runtime/system.ts';
 import { cpuSeconds } from './cpu.ts';
-import { shareOf } from '../test/support/share.ts';
+import { shareOf } from './share.ts';
 import { inputs, othersGroup } from './inputs.ts';
 import { makeNamespace, onCluster, readyIn, removeNamespace, wait, Watched, write, type Place } from './place.ts';
 

@@ -8,7 +8,7 @@ import { cluster, kubectl } from '../test/e2e/support/kubectl.ts';
 import { memory } from '../test/e2e/support/losses.ts';
 import { buildOperatorImage, startNode, stopNode } from '../test/e2e/support/node.ts';
 import { cloud, controlPlane, name, timeTable } from '../test/e2e/support/whole-cloud.ts';
-import { shareOf, tellShare } from '../test/support/share.ts';
+import { shareOf, tellShare } from './share.ts';
 
 const { values } = parseArgs({
   options: { of: { type: 'string', default: '.' }, release: { type: 'string', default: '2025.1' } },

@@ -9,7 +9,6 @@ import type { Secured } from '../../../src/machines/parts/spec.ts';
 import { dump } from '../support/dump.ts';
 import { apply, get, kubectl, list, until } from '../support/kubectl.ts';
 import { disturb, readyAgain, table, type Disturbance } from '../support/life.ts';
-import { asked } from '../support/requests.ts';
 import { cloud, name, verified, verify } from '../support/whole-cloud.ts';
 import { captured } from './capture.ts';
 import { patch } from '../support/control-plane.ts';
@@ -22,8 +21,6 @@ const doubled = apis.filter((api) => api !== 'glance');
 const authorities = { first: authority('first'), second: authority('second') };
 const domain = 'tls.example.org';
 let gatewayAuthority: string;
-/** A Pod that is alone has a queue on a busy machine, and what is still in it when its time is over is lost. */
-let isSingle = false;
 
 /** One cloud with two Pods of each API, under requests that go on: inside, and through a gateway. */
 describe('TLS of the APIs', () => {
@@ -90,7 +87,6 @@ describe('TLS of the APIs', () => {
 
   it('goes back with one Pod of each API, beside which the next is started', async () => {
     await patch(Object.fromEntries(doubled.map((api) => [api, { replicas: 1 }])));
-    isSingle = true;
     await readyAgain(180);
     await turn(null, undefined);
   });
@@ -146,7 +142,7 @@ async function underRequests(disturbance: Disturbance): Promise<void> {
     }
   });
   try {
-    await disturb({ ...disturbance, mayFail: isSingle ? asked : ['glance', 'image bytes'], seconds: 400 });
+    await disturb({ ...disturbance, mayFail: ['glance', 'image bytes'], seconds: 400 });
   } finally {
     over.abort();
     await Promise.all(asking);
@@ -154,7 +150,7 @@ async function underRequests(disturbance: Disturbance): Promise<void> {
       [`through the gateway: ${failed.length} of ${count} requests failed`, ...failed.slice(0, 10)].join('\n'),
     );
   }
-  expect(failed.length).toBeLessThanOrEqual(isSingle ? count / 200 : 0);
+  expect(failed).toEqual([]);
 }
 
 async function untilAll(what: string, holds: (tls: Secured['tls']) => boolean): Promise<void> {

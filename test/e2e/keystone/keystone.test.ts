@@ -1,4 +1,8 @@
 import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { text as readAll } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import {
   begun,
@@ -192,6 +196,30 @@ describe('Keystone with MariaDB and Memcached', () => {
        curl -s -o /dev/null -w '%{http_code}' -H "X-Auth-Token: $new" -H 'X-Subject-Token: ${old}' $OS_AUTH_URL/auth/tokens`,
     );
     expect({ ok, text: text.replaceAll('\r', '') }).toEqual({ ok: true, text: 'OK\n200' });
+  });
+
+  it('serves a request that is queued behind a slow one when its Pod is deleted', async () => {
+    const [pod] = await list(cloud, 'pods', '-l', 'app.kubernetes.io/name=keystone,app.kubernetes.io/component=api');
+    const { podIP } = (pod?.['status'] ?? {}) as { podIP: string };
+    const send = async (request: string) => {
+      const socket = connect(5000, podIP);
+      await once(socket, 'connect');
+      socket.write(request);
+      return { socket, response: readAll(socket).catch(String) };
+    };
+    const length = 24;
+    const slow = await send(
+      `POST /v3/auth/tokens HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: ${length}\r\n\r\n`,
+    );
+    const queued = await send('GET /v3 HTTP/1.0\r\n\r\n');
+    await kubectl(['delete', 'pod', '-n', cloud, pod?.metadata.name ?? '', '--wait=false']);
+    // The slow upload occupies the only worker for longer than the fixed delay of the preStop hook.
+    for (let sent = 0; sent < length; sent++) await sleep(500).then(() => slow.socket.write(' '));
+
+    expect(await slow.response).toMatch(/^HTTP\/1\.\d 400 /);
+    expect(await queued.response).toMatch(/^HTTP\/1\.\d 200 /);
+    await kubectl(['wait', '-n', cloud, `pod/${pod?.metadata.name}`, '--for=delete', within(30)]);
+    await settled();
   });
 
   it('comes back as it was when Keystone is deleted with Retain and applied again', async () => {

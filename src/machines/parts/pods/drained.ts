@@ -1,33 +1,36 @@
-import type { V1ContainerPort, V1LifecycleHandler, V1PodSpec } from '@kubernetes/client-node';
+import type { V1Container, V1LifecycleHandler, V1PodSpec } from '@kubernetes/client-node';
 import type { Scope } from '../../engine/scope.ts';
 import { isHighlyAvailable } from '../availability.ts';
 import { hasConnection } from './program.ts';
 
-/** How long an address may be used after its Pod was told to end: until every node has left it out. */
-const drainSeconds = 5;
-/** How long those are waited for who have called by then. */
-const patienceSeconds = 60;
+/** Time for every node to remove a terminating Pod from its Service endpoints. */
+const propagationSeconds = 5;
+/** Longest wait for the connections that are still open after that. */
+const drainSeconds = 60;
 
-/** A Pod that goes on answering for a while when another has taken its place; where nobody calls, there is nothing to wait for. */
+/**
+ * Adds preStop hooks that keep a terminating Pod serving until no node routes new connections to it.
+ *
+ * HTTP servers also wait for their open connections: on SIGTERM, uWSGI finishes the active requests but resets the queued
+ * ones. In a highly available cloud, all servers wait. A Pod without ports is returned unchanged.
+ */
 export function drained<Spec>(scope: Scope<Spec>, pod: V1PodSpec): V1PodSpec {
-  if (pod.containers.every(({ ports }) => ports === undefined)) return pod;
-  const isPatient = isHighlyAvailable(scope);
-  const containers = pod.containers.map((one) => {
-    if (one.ports === undefined) return one;
-    return {
-      ...one,
-      lifecycle: { preStop: isPatient ? untilAnswered(one.ports) : { sleep: { seconds: drainSeconds } } },
-    };
+  const waitsForConnections = ({ ports, readinessProbe }: V1Container): boolean =>
+    ports !== undefined && (readinessProbe?.httpGet !== undefined || isHighlyAvailable(scope));
+  const containers = pod.containers.map((container) => {
+    if (container.ports === undefined) return container;
+    const preStop = waitsForConnections(container) ? drainHook(container) : { sleep: { seconds: propagationSeconds } };
+    return { ...container, lifecycle: { preStop } };
   });
-  return { ...pod, containers, ...(isPatient ? { terminationGracePeriodSeconds: patienceSeconds + 30 } : {}) };
+  const grace = containers.some(waitsForConnections) ? { terminationGracePeriodSeconds: drainSeconds + 30 } : {};
+  return { ...pod, containers, ...grace };
 }
 
-/** At SIGTERM uwsgi finishes what its workers have taken, and resets who waits for one: as a node is drained, somebody does. */
-function untilAnswered(ports: readonly V1ContainerPort[]): V1LifecycleHandler {
-  const isCalled = hasConnection(
+function drainHook({ ports = [] }: V1Container): V1LifecycleHandler {
+  const hasClients = hasConnection(
     'local',
     ports.map(({ containerPort }) => containerPort),
   );
-  const script = `sleep ${drainSeconds}; left=${patienceSeconds}; while [ $left -gt 0 ] && ${isCalled}; do sleep 1; left=$((left - 1)); done`;
+  const script = `sleep ${propagationSeconds}; left=${drainSeconds}; while [ $left -gt 0 ] && ${hasClients}; do sleep 1; left=$((left - 1)); done`;
   return { exec: { command: ['sh', '-c', script] } };
 }
