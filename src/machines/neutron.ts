@@ -181,6 +181,7 @@ export const neutron = defineKind(
             budget<Spec>({ of: 'server', replicas: (cr) => cr.replicas }),
             deployment<Spec>({
               id: 'server',
+              drainsConnections: true,
               replicas: (cr) => cr.replicas,
               image,
               config: (scope) => sourceOf(scope, files, ...configNames, 'uwsgi.ini'),

@@ -312,6 +312,7 @@ function control(
 ): Child<Spec> {
   return deployment<Spec>({
     id,
+    drainsConnections: true,
     replicas: (cr) => cr.replicas,
     image: (scope) => imageOf(scope, controls[id]),
     ...(id === 'novncproxy' ? { isAside: true } : {}),

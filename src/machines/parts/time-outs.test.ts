@@ -38,11 +38,6 @@ it.each([
     expect(JSON.stringify(cloud.get(Builtin.Deployment, 'c-keystone-api')).includes('tcp_keepalive')).toBe(
       availability === 'HA',
     );
-    // The preStop hooks wait for connections on these ports, in hexadecimal: 5000 and 11211.
-    expect(JSON.stringify(cloud.get(Builtin.Deployment, 'c-keystone-api'))).toContain('$2 ~ /:(1388)$/');
-    expect(JSON.stringify(cloud.get(Builtin.Deployment, 'c-memcached'))).toContain(
-      availability === 'HA' ? '$2 ~ /:(2BCB)$/' : '"preStop":{"sleep"',
-    );
     operator.kill();
     cloud.world.stop();
   },

@@ -99,6 +99,7 @@ export function wsgiApi<Spec extends Placement & Secured & { readonly replicas: 
     budget<Spec>({ of: 'api', replicas: (cr) => cr.replicas }),
     deployment<Spec>({
       id: 'api',
+      drainsConnections: true,
       replicas: (cr) => cr.replicas,
       image,
       config: (scope) => sourceOf(scope, files, `${name}.conf`, 'uwsgi.ini'),

@@ -1,6 +1,4 @@
-import type { V1Container, V1LifecycleHandler, V1PodSpec } from '@kubernetes/client-node';
-import type { Scope } from '../../engine/scope.ts';
-import { isHighlyAvailable } from '../availability.ts';
+import type { V1ContainerPort, V1LifecycleHandler, V1PodSpec } from '@kubernetes/client-node';
 import { hasConnection } from './program.ts';
 
 /** Time for every node to remove a terminating Pod from its Service endpoints. */
@@ -9,24 +7,23 @@ const propagationSeconds = 5;
 const drainSeconds = 60;
 
 /**
- * Adds preStop hooks that keep a terminating Pod serving until no node routes new connections to it.
+ * Adds preStop hooks that keep a terminating Pod serving until no node routes new connections to it. A Pod without ports is
+ * returned unchanged.
  *
- * HTTP servers also wait for their open connections: on SIGTERM, uWSGI finishes the active requests but resets the queued
- * ones. In a highly available cloud, all servers wait. A Pod without ports is returned unchanged.
+ * With `drainsConnections`, the hooks also wait until all connections are closed. API servers need this: on SIGTERM, uWSGI
+ * finishes the active requests but resets the queued ones.
  */
-export function drained<Spec>(scope: Scope<Spec>, pod: V1PodSpec): V1PodSpec {
-  const waitsForConnections = ({ ports, readinessProbe }: V1Container): boolean =>
-    ports !== undefined && (readinessProbe?.httpGet !== undefined || isHighlyAvailable(scope));
+export function drained(pod: V1PodSpec, drainsConnections: boolean): V1PodSpec {
+  if (pod.containers.every(({ ports }) => ports === undefined)) return pod;
   const containers = pod.containers.map((container) => {
     if (container.ports === undefined) return container;
-    const preStop = waitsForConnections(container) ? drainHook(container) : { sleep: { seconds: propagationSeconds } };
+    const preStop = drainsConnections ? drainHook(container.ports) : { sleep: { seconds: propagationSeconds } };
     return { ...container, lifecycle: { preStop } };
   });
-  const grace = containers.some(waitsForConnections) ? { terminationGracePeriodSeconds: drainSeconds + 30 } : {};
-  return { ...pod, containers, ...grace };
+  return { ...pod, containers, ...(drainsConnections ? { terminationGracePeriodSeconds: drainSeconds + 30 } : {}) };
 }
 
-function drainHook({ ports = [] }: V1Container): V1LifecycleHandler {
+function drainHook(ports: readonly V1ContainerPort[]): V1LifecycleHandler {
   const hasClients = hasConnection(
     'local',
     ports.map(({ containerPort }) => containerPort),

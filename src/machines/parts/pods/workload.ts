@@ -39,13 +39,22 @@ export interface Replicated<Spec> extends WorkloadPart<Spec> {
 }
 
 /** A Deployment. It is settled for an image once it was complete with it; a Pod restart does not take that away. */
-export function deployment<Spec>(part: Replicated<Spec> & { readonly strategy?: 'Recreate' }): Child<Spec> {
+export function deployment<Spec>(
+  part: Replicated<Spec> & {
+    readonly strategy?: 'Recreate';
+    /** Whether a terminating Pod waits for its open connections. Do not set it for servers with pooled connections. */
+    readonly drainsConnections?: true;
+  },
+): Child<Spec> {
   const spread = (scope: Scope<Spec>): V1PodSpec => ({
     // Two on one node would be lost with it.
     ...apart(scope, part.id, 'Preferred'),
     ...part.pod(scope),
   });
-  const pod = part.strategy === 'Recreate' ? spread : (scope: Scope<Spec>) => drained(scope, spread(scope));
+  const pod =
+    part.strategy === 'Recreate'
+      ? spread
+      : (scope: Scope<Spec>) => drained(spread(scope), part.drainsConnections ?? false);
   return workload({ ...part, pod }, Builtin.Deployment, deploymentState, (scope) => ({
     replicas: part.replicas(scope.cr.spec),
     ...strategyOf(part.strategy, part.replicas(scope.cr.spec)),
