@@ -9,9 +9,9 @@ interface Package {
 }
 
 /** What may be in the operator's image. */
-const shipped = ['MIT', 'Apache-2.0', 'ISC', 'BSD-3-Clause', 'PSF-2.0', 'Unlicense'];
+const shipped = ['MIT', 'Apache-2.0', 'ISC', 'BSD-3-Clause', 'PSF-2.0', 'Unlicense', '0BSD'];
 /** What tools may be besides. */
-const tools = ['0BSD', 'MPL-2.0', 'EPL-2.0 OR GPL-3.0-or-later'];
+const tools = ['MPL-2.0', 'EPL-2.0 OR GPL-3.0-or-later'];
 /** Packages with scripts that would run at installation, and why they are not needed. `allowScripts` in package.json denies each. */
 const scripts: Readonly<Record<string, string>> = {
   esbuild: 'it only makes its start a little faster',
