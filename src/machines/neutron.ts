@@ -38,7 +38,7 @@ import { service } from './parts/pods/service.ts';
 import { uwsgiFiles, uwsgiProgram } from './parts/pods/uwsgi.ts';
 import { deployment } from './parts/pods/workload.ts';
 import { databaseRules, hostName, ref, refusedUnless, serviceFields, serviceUses, text } from './parts/spec.ts';
-import { timeOutsFor } from './parts/time-outs.ts';
+import { callTimeOuts, timeOutsFor } from './parts/time-outs.ts';
 
 const bridgeForm = /^[a-z]([-a-z0-9]*[a-z0-9])?$/;
 const bridgeInstead = 'write the name of a bridge: a letter, then a-z, 0-9 and -, at most 15, such as br-ex';
@@ -264,6 +264,7 @@ function missingNetwork(scope: Scope<Spec>): Unknown | undefined {
 function files(scope: Scope<Spec>): Files {
   const database = databaseOf(scope);
   const { extraConfig: extra, tunnelType } = scope.cr.spec;
+  const client = { ...loginSection(scope, entry.name), ...callTimeOuts(scope, 15), endpoint_type: 'internal' };
   return {
     'neutron.conf': osloConfig('neutron.conf', extra, {
       DEFAULT: {
@@ -280,8 +281,8 @@ function files(scope: Scope<Spec>): Files {
       },
       database: databaseSection(database),
       // As itself everywhere, so that nothing waits for the users of others.
-      nova: { ...loginSection(scope, entry.name), endpoint_type: 'internal' },
-      placement: { ...loginSection(scope, entry.name), endpoint_type: 'internal' },
+      nova: client,
+      placement: client,
       cache: cacheSection(scope),
       keystone_authtoken: authtokenSection(scope, entry.name, entry.type),
       ...messagingSections(scope),

@@ -350,7 +350,13 @@ function daemon(id: 'conductor' | 'scheduler'): Child<Spec> {
 function api(id: 'api' | 'metadata', port: number): Child<Spec> {
   const program = (scope: Scope<Spec>) => {
     const server = uwsgiProgram(scope, { directory: '/etc/nova', port, answers: { up: '/' }, ini: serverOf(id) });
-    return { ...server, ...(id === 'api' ? {} : { requests: {} }), mounts: [...mounts(scope), ...server.mounts] };
+    // Only the compute API gets the larger CPU request of a highly available control plane.
+    const { cpu: _, ...withoutCpu } = server.requests ?? {};
+    return {
+      ...server,
+      ...(id === 'api' ? {} : { requests: withoutCpu }),
+      mounts: [...mounts(scope), ...server.mounts],
+    };
   };
   return control(id, program, serverOf(id));
 }

@@ -2,20 +2,14 @@ import { expect, it } from 'vitest';
 import { testCloud } from '../../../test/support/cloud.ts';
 import { Builtin } from '../../kube/object.ts';
 
-const options = [
-  'read_timeout=20',
-  'heartbeat_timeout_threshold',
-  'ovsdb_probe_interval',
-  'http_connect_timeout',
-  'memcache_dead_retry',
-];
+const options = ['read_timeout=20', 'heartbeat_timeout_threshold', 'ovsdb_probe_interval'];
 const spread = { spread: 'Preferred' };
 
 it.each([
   { availability: 'HA', expected: options },
   { availability: 'Single', expected: [] },
 ])(
-  'clients give up only where there is another to turn to, and no migration does: $availability',
+  'database, broker and OVN clients time out only in a cluster, and migrations never do: $availability',
   async ({ availability, expected }) => {
     const cloud = await testCloud();
     const operator = await cloud.start();

@@ -6,9 +6,8 @@ import { isHighlyAvailable, usesCluster } from './availability.ts';
 export const nextProxy = 1;
 
 /**
- * A node that is lost closes no connection: who speaks to a Pod there hears nothing, for a quarter of an hour by the kernel's
- * rules. So clients give up by themselves where there is another to turn to. Where there is none, waiting is the best they
- * can do.
+ * A lost node does not close its connections, so the kernel keeps them open for about 15 minutes. Clients of a cluster time
+ * out earlier and connect to another member. Clients of a single server keep the defaults, which also allow long queries.
  */
 const timeOuts = {
   database: { connection_parameters: `connect_timeout=${nextProxy}&read_timeout=20&write_timeout=20` },
@@ -25,14 +24,14 @@ export function timeOutsFor<Spec>(scope: Scope<Spec>, use: keyof typeof timeOuts
 /** Seconds for which a Memcached that did not answer is done without; 300 by default, however soon it is back. */
 const deadRetry = 3;
 
-/**
- * For `[keystone_authtoken]`, which then asks again, and `[cache]`, in a cloud that is meant to lose nodes. Not by the number
- * of Keystone's Pods: scaling that restarts nobody.
- */
-export function tokenTimeOuts<Spec>(scope: Scope<Spec>): { authtoken?: Ini[string]; cache?: Ini[string] } {
-  if (!isHighlyAvailable(scope)) return {};
+/** Options of `[keystone_authtoken]` and `[cache]` that bound the wait for Keystone and Memcached. */
+export function tokenTimeOuts<Spec>(scope: Scope<Spec>): { authtoken: Ini[string]; cache: Ini[string] } {
   return {
-    authtoken: { http_connect_timeout: 10, memcache_pool_dead_retry: deadRetry, memcache_pool_socket_timeout: 1 },
+    authtoken: {
+      http_connect_timeout: apiTimeout(scope, 10),
+      memcache_pool_dead_retry: deadRetry,
+      memcache_pool_socket_timeout: 1,
+    },
     cache: { memcache_dead_retry: deadRetry },
   };
 }
@@ -44,9 +43,17 @@ export function patientVariables<Spec>(scope: Scope<Spec>): Readonly<Record<stri
   return Object.fromEntries(sections.map((section) => [`OS_${section}__CONNECTION_PARAMETERS`, 'connect_timeout=10']));
 }
 
-/** For a section by which another API is called; one time-out is for the connection and for the answer. */
+/**
+ * The keystoneauth `timeout` of a section that configures calls to another API. It applies to the connection and to each read.
+ * Without it, an unresponsive API would eventually occupy all threads of its callers.
+ */
 export function callTimeOuts<Spec>(scope: Scope<Spec>, seconds: number): Ini[string] {
-  return isHighlyAvailable(scope) ? { timeout: seconds } : {};
+  return { timeout: apiTimeout(scope, seconds) };
+}
+
+/** Without high availability, a retry reaches the same Pod, so callers wait at least 30 s for an API that is only busy. */
+function apiTimeout<Spec>(scope: Scope<Spec>, seconds: number): number {
+  return isHighlyAvailable(scope) ? seconds : Math.max(seconds, 30);
 }
 
 /**

@@ -19,6 +19,8 @@ export interface Release {
   readonly readBy?: Readonly<Record<string, readonly string[]>>;
   /** Services whose schemas lose something on the way here that those before it read. Of the releases below none do. */
   readonly takesAway?: readonly string[];
+  /** Services whose WSGI module applies eventlet's patches by default. Source: `nova/api/openstack/__init__.py`. */
+  readonly eventletApis?: readonly string[];
 }
 
 const ofCloud = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
@@ -30,6 +32,7 @@ export const releases: Readonly<Record<string, Release>> = {
     oldestComputes: '2024.1',
     python: '3.9',
     bases: ['debian-bookworm', 'rocky-9', 'ubuntu-noble'],
+    eventletApis: ['Nova'],
   },
   '2025.2': {
     slurp: false,
@@ -37,6 +40,7 @@ export const releases: Readonly<Record<string, Release>> = {
     python: '3.10',
     bases: ['debian-bookworm', 'rocky-10', 'ubuntu-noble'],
     readBy: { '2025.1': ofCloud },
+    eventletApis: ['Nova'],
   },
   '2026.1': {
     slurp: true,
@@ -72,6 +76,11 @@ export function reads(kind: string, release: string, schema: string): boolean {
 /** Whether the schema of a service has to lose something once all of it is of this release. */
 export function takesAway(kind: string, release: string): boolean {
   return releases[release]?.takesAway?.includes(kind) === true;
+}
+
+/** Returns true if the API of this service runs under eventlet in this release, and so cannot use native threads. */
+export function apiUsesEventlet(kind: string, release: string): boolean {
+  return releases[release]?.eventletApis?.includes(kind) === true;
 }
 
 /** What says by which images a resource runs. */

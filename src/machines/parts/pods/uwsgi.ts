@@ -3,6 +3,7 @@ import { childName, type Scope } from '../../engine/scope.ts';
 import { ini, type Ini, type Text } from '../../engine/text.ts';
 import { tlsPort } from '../../engine/reached.ts';
 import { shareOfApi } from '../availability.ts';
+import { apiUsesEventlet, releaseFor, type Imaged } from '../data/releases.ts';
 import { apiCertificateOf } from '../tls/served.ts';
 import { answersPlain, portsOf, tlsDirectory } from '../tls/api-tls.ts';
 import type { Secured } from '../spec.ts';
@@ -45,17 +46,19 @@ export function uwsgiProgram<Spec>(
   const probes = httpProbes(isPlain ? port : tlsPort(port), answers.up, answers.alive, isPlain ? 'HTTP' : 'HTTPS');
   // In the application's own interpreter, or all that both load would be there twice.
   const beside = ['--single-interpreter', '--mount', `${readyPath}=${directory}/ready.py`];
+  const isEventlet = apiUsesEventlet(scope.kind, releaseFor(scope as Scope<Imaged>));
   return {
     command: [
       bin('uwsgi'),
       '--ini',
       `${directory}/${name}`,
+      ...(isEventlet ? eventletArguments : []),
       ...beside,
       '--route',
       `^${readyPath}$ setapp:${readyPath}`,
     ],
     ports: portsOf(secured, port),
-    requests: shareOfApi(scope),
+    requests: { ...shareOfApi(scope), ...(isEventlet ? { memory: '320Mi' } : {}) },
     // mutation-site: api-without-probes
     ...probes,
     ...asksDatabase(probes),
@@ -68,11 +71,17 @@ export function uwsgiProgram<Spec>(
 }
 
 /**
- * One process to begin with: each loads the whole application. Others come once it is busy for a minute on end. When as
- * many idle seconds have added up, uwsgi ends the oldest, and takes one that still loads for idle: by then, a new one has
- * to be done loading, or nobody would answer.
+ * Threads keep one slow request from blocking other requests and the probes. Each process loads the whole application, so
+ * uWSGI starts with one and adds another only after 60 s of continuous load. It removes the oldest process after 60 idle
+ * seconds and counts a process that is still loading as idle, so this period must exceed the loading time.
  */
-const requests = { processes: 4, cheaper: 1, 'cheaper-overload': 60, threads: 1 };
+const requests = { processes: 4, cheaper: 1, 'cheaper-overload': 60, threads: 8 };
+
+/**
+ * An application that eventlet patches must not run in several native threads, so it gets two processes instead. These
+ * options are arguments because they must change together with the image, and the configuration file does not.
+ */
+const eventletArguments = ['--threads', '1', '--cheaper', '2'];
 
 /**
  * A transfer has a thread for as long as it takes, and probes need one, too. No process is ended for being idle: an import

@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest';
+import { readyCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { Builtin } from '../kube/object.ts';
+
+function configFiles(cloud: TestCloud, service: string): Record<string, string> {
+  const data = cloud.get(Builtin.Secret, `cloud-${service}-config`)?.['data'] as Record<string, string>;
+  return Object.fromEntries(Object.entries(data).map(([name, content]) => [name, atob(content)]));
+}
+
+/** Returns the threads of each process and the minimum number of processes. Arguments override the file. */
+function concurrencyOf(cloud: TestCloud, service: string, component: string): { threads: number; processes: number } {
+  const spec = cloud.get(Builtin.Deployment, `cloud-${service}-${component}`)?.['spec'] as {
+    template: { spec: { containers: { command: string[] }[] } };
+  };
+  const command = spec.template.spec.containers[0]?.command.join(' ') ?? '';
+  const file = configFiles(cloud, service)[/--ini \S*\/(\S+)/.exec(command)?.[1] ?? ''] ?? '';
+  const option = (name: string): string | undefined =>
+    (new RegExp(`--${name} (\\d+)`).exec(command) ?? new RegExp(`^${name} = (\\d+)$`, 'm').exec(file))?.[1];
+  return { threads: Number(option('threads')), processes: Number(option('cheaper') ?? option('processes')) };
+}
+
+const threaded = { threads: 8, processes: 1 };
+
+it.each([
+  { release: '2025.2', nova: { threads: 1, processes: 2 } },
+  { release: '2026.1', nova: threaded },
+])('each API of $release serves concurrent requests, without threads under eventlet', async ({ release, nova }) => {
+  const cloud = await readyCloud([['OpenStackControlPlane', 'cloud', { release, ovnNetwork: {} }]]);
+  expect(concurrencyOf(cloud, 'keystone', 'api')).toEqual(threaded);
+  expect(concurrencyOf(cloud, 'placement', 'api')).toEqual(threaded);
+  expect(concurrencyOf(cloud, 'neutron', 'server')).toEqual(threaded);
+  expect(concurrencyOf(cloud, 'nova', 'api')).toEqual(nova);
+  expect(concurrencyOf(cloud, 'nova', 'metadata')).toEqual(nova);
+});
+
+it('each call to another API has a timeout without high availability', async () => {
+  const cloud = await readyCloud([['OpenStackControlPlane', 'cloud', { ovnNetwork: {} }]]);
+  const clients = ['glance', 'placement', 'neutron', 'nova'].flatMap((service) =>
+    Object.entries(configFiles(cloud, service))
+      .filter(([name]) => name.endsWith('.conf'))
+      .flatMap(([name, content]) => content.split(/^(?=\[)/m).map((section) => `${name} ${section}`))
+      .filter((section) => /^region_name = /m.test(section)),
+  );
+  expect(clients.length).toBeGreaterThan(10);
+  const unbounded = clients.filter((section) => !/^(http_connect_)?timeout = \d+$/m.test(section));
+  expect(unbounded.map((section) => section.split('\n')[0])).toEqual([]);
+});
