@@ -227,6 +227,12 @@ spec:
                   enum:
                     - Required
                     - Preferred
+                backupMaxAgeHours:
+                  default: 48
+                  description: Age of the latest recorded backup, in hours, at which the BackedUp condition becomes False.
+                  type: integer
+                  minimum: 1
+                  maximum: 8760
                 networkPolicy:
                   description: "Lets nobody into the Pods who has no business there; {} is enough. Default: anybody of the cluster."
                   type: object
@@ -253,6 +259,7 @@ spec:
                 storage:
                   size: 10Gi
                 galeraEnabled: false
+                backupMaxAgeHours: 48
                 deletionPolicy: Retain
               description: What is wanted of this MariaDB.
               x-kubernetes-validations:

@@ -328,6 +328,7 @@ spec:
                     storage:
                       size: 10Gi
                     galeraEnabled: false
+                    backupMaxAgeHours: 48
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                       message: "release and the tag of image name two releases: write the same in both, or leave release out"
@@ -493,6 +494,12 @@ spec:
                       enum:
                         - Required
                         - Preferred
+                    backupMaxAgeHours:
+                      default: 48
+                      description: Age of the latest recorded backup, in hours, at which the BackedUp condition becomes False.
+                      type: integer
+                      minimum: 1
+                      maximum: 8760
                     deletionPolicy:
                       description: What becomes of its data; what the whole says by default.
                       type: string

@@ -6,6 +6,8 @@ import { Annotation } from '../machines/engine/annotations.ts';
 import type { Cli } from './cli.ts';
 import { run } from './run.ts';
 
+const complete = 'UNLOCK TABLES;\n\n-- Dump completed on 2026-01-01  0:00:00\n';
+
 let cloud: TestCloud;
 let out: string;
 let err: string;
@@ -20,10 +22,13 @@ beforeEach(async () => {
 
 function say(args: readonly string[], more: Partial<Cli> = {}): Promise<number> {
   [out, err] = ['', ''];
-  const kubectl = (command: readonly string[]): Promise<number> => Promise.resolve(ran.push(command) - ran.length);
+  const download: Cli['download'] = (command) => {
+    ran.push(command);
+    return Promise.resolve({ code: 0, tail: complete });
+  };
   const complain = (text: string): void => void (err += text);
   const cli = cliFor({ client: cloud.admin, clock: cloud.clock }, (text) => void (out += text), {
-    kubectl,
+    download,
     complain,
     ...more,
   });
@@ -34,12 +39,12 @@ const mariadb = () => cloud.cr('MariaDB', 'mariadb');
 const noted = () => mariadb()?.metadata.annotations?.[Annotation.backedUpAt];
 
 describe('kubectl openstack backup', () => {
-  it('has a server that answers print its databases, and the resource says when that was', async () => {
+  it('dumps the databases of a ready server and records the time', async () => {
     expect(await say([])).toBe(1);
     expect(err).toMatch(mentions('MariaDB/mariadb', 'kubectl openstack why'));
     expect(ran).toEqual([]);
     await cloud.clock.until(() => isReady(mariadb()), 600_000);
-    expect(conditionOf(mariadb(), 'BackedUp')).toMatchObject({ status: 'Unknown', reason: 'NoCopyKnown' });
+    expect(conditionOf(mariadb(), 'BackedUp')).toMatchObject({ status: 'Unknown', reason: 'NoBackupRecorded' });
     const at = new Date(cloud.clock.now()).toISOString();
     expect(await say(['mariadb'])).toBe(0);
     expect(ran.map((command) => command.slice(0, 8))).toEqual([
@@ -53,9 +58,19 @@ describe('kubectl openstack backup', () => {
     });
   });
 
-  it('notes nothing where the copy was broken off, and prints none on a terminal', async () => {
+  it.each<[string, Cli['download']]>([
+    ['kubectl fails', () => Promise.resolve({ code: 1, tail: complete })],
+    ['the dump is truncated with exit code 0', () => Promise.resolve({ code: 0, tail: 'INSERT INTO `user` VALUES (' })],
+    ['the last line is truncated', () => Promise.resolve({ code: 0, tail: complete.slice(0, -5) })],
+    ['the output cannot be written', () => Promise.reject(new Error('ENOSPC'))],
+  ])('fails and records no backup if %s', async (_, download) => {
     await cloud.clock.until(() => isReady(mariadb()), 600_000);
-    expect(await say([], { kubectl: () => Promise.resolve(1) })).toBe(1);
+    expect(await say([], { download })).toBe(1);
+    expect(noted()).toBeUndefined();
+  });
+
+  it('does not write a dump to a terminal', async () => {
+    await cloud.clock.until(() => isReady(mariadb()), 600_000);
     expect(await say([], { isTerminal: true })).toBe(3);
     expect(err).toContain('kubectl openstack backup > cloud.sql');
     expect([noted(), ran]).toEqual([undefined, []]);

@@ -10,13 +10,26 @@ interface Backup extends CloudVerb {
   readonly where: readonly string[];
 }
 
-/** Of one moment, while all go on writing. Users and their passwords are not in it: the operator sets those. */
+/**
+ * Creates a consistent dump without blocking writes. The dump omits database users, which the operator manages. It drops each
+ * database before it restores it, so that tables that a later migration created do not remain.
+ */
 const dump = `own=--defaults-file=/etc/mariadb/local.cnf
 names=$(mariadb $own -BNe "SELECT schema_name FROM information_schema.schemata WHERE schema_name NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys')")
-[ -n "$names" ] || { echo 'there is no database yet' >&2; exit 1; }
-exec mariadb-dump $own --single-transaction --quick --routines --databases $names`;
+[ -n "$names" ] || { echo 'The server has no databases to back up.' >&2; exit 1; }
+exec mariadb-dump $own --single-transaction --quick --routines --add-drop-database --databases $names`;
 
-/** Prints all databases of a MariaDB as SQL that makes them again, and notes on it when that was. Resolves to the exit code. */
+/**
+ * The last line of a complete dump. The exit code is not sufficient, because `kubectl exec` can truncate its output and still
+ * exit with code 0 (kubernetes/kubernetes#124571). Line breaks in data are escaped, so a row cannot imitate this line.
+ */
+const trailer = /\n-- Dump completed on [^\n]+\n$/;
+
+/**
+ * Writes all databases of a MariaDB to standard output as SQL. Records the time on the MariaDB only if the dump is complete.
+ *
+ * @returns The exit code: 0 for a complete dump, otherwise 1.
+ */
 export async function backup({ where, ...asked }: Backup): Promise<number> {
   const { cli, client } = asked;
   if (cli.isTerminal) throw new Misuse('a copy goes into a file: kubectl openstack backup > cloud.sql');
@@ -35,14 +48,22 @@ export async function backup({ where, ...asked }: Backup): Promise<number> {
   }
   const at = new Date(cli.clock.now()).toISOString();
   const exec = ['exec', '-n', namespace, pod.metadata.name, '-c', 'mariadb', '--', 'sh', '-ec', dump];
-  const code = await cli.kubectl([...where, ...exec]);
-  if (code !== 0) {
-    cli.complain('the copy is not whole: do not keep it\n');
+  const problem = await cli.download([...where, ...exec]).then(findProblem, (error: Error) => error.message);
+  if (problem !== undefined) {
+    cli.complain(plain(`Error: the backup is incomplete (${problem}). Delete the file and run the command again.\n`));
     return 1;
   }
   await client.mergePatch(kind.type, refOf(cr), { metadata: { annotations: { [Annotation.backedUpAt]: at } } });
   cli.complain(
-    plain(`all databases of MariaDB/${name}, as they were at ${at}; docs/backup.md tells how to put them back\n`),
+    plain(
+      `Backed up all databases of MariaDB/${name} as of ${at}.\n` +
+        `The dump does not contain encryption keys. Also back up the Secrets in namespace ${namespace}. See docs/backup.md.\n`,
+    ),
   );
   return 0;
+}
+
+function findProblem({ code, tail }: { code: number; tail: string }): string | undefined {
+  if (code !== 0) return `kubectl exec exited with code ${code}`;
+  return trailer.test(tail) ? undefined : 'the output was truncated';
 }

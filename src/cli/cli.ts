@@ -13,6 +13,11 @@ export interface Cli {
   }) => Promise<{ client: KubeClient; namespace: string }>;
   /** Runs kubectl until it ends; resolves to its exit code. */
   readonly kubectl: (args: readonly string[]) => Promise<number>;
+  /**
+   * Runs kubectl and copies its standard output to that of this process. Resolves to the exit code and the last kilobyte of the
+   * output. Rejects if the output cannot be written.
+   */
+  readonly download: (args: readonly string[]) => Promise<{ code: number; tail: string }>;
   /** What kubectl prints, and what it complains of after that. */
   readonly answerOf: (args: readonly string[]) => Promise<string>;
   /** Whether a person says yes; false where nobody can be asked. */

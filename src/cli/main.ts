@@ -7,6 +7,7 @@ import { loadKubeConfig } from '../runtime/client/config.ts';
 import { systemClock } from '../runtime/system.ts';
 import type { Geometry } from '../web/diagram/geometry.ts';
 import { diagramFolder, loadDiagrams } from '../web/diagrams.ts';
+import { download } from './download.ts';
 import { run } from './run.ts';
 
 /** In the plugin that is one file: the drawings of all machines, which else lie in a folder. */
@@ -28,6 +29,7 @@ void run(process.argv.slice(2), {
       child.once('error', reject);
       child.once('exit', (code) => resolve(code ?? 0));
     }),
+  download: (args) => download('kubectl', args, process.stdout),
   answerOf: (args) =>
     new Promise((resolve) => {
       const options = { maxBuffer: 2 ** 28, timeout: 60_000 };

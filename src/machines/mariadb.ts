@@ -7,7 +7,7 @@ import { ini } from './engine/text.ts';
 import { neverOlder } from './parts/data/never-older.ts';
 import { roomAt } from './parts/data/room.ts';
 import { generated, password } from './parts/data/secret.ts';
-import { backedUp } from './parts/data/backup.ts';
+import { backedUp, backupMaxAgeHours } from './parts/data/backup.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
 import { copiesOf, identityOfCopies, unlessOfCluster } from './parts/data/copies.ts';
 import {
@@ -52,6 +52,7 @@ const spec = z.strictObject({
     .default(false)
     .describe('A Galera cluster: of 3 members any one may be lost. It stays one; one member is `replicas: 1`.'),
   spread,
+  backupMaxAgeHours,
   networkPolicy,
   deletionPolicy,
 });

@@ -19,6 +19,7 @@ export function cliFor(
     diagrams,
     connect: () => Promise.resolve({ client, namespace }),
     kubectl: () => Promise.resolve(0),
+    download: () => Promise.resolve({ code: 1, tail: '' }),
     answerOf: () => Promise.resolve(''),
     ask: () => Promise.resolve(false),
     answers: () => Promise.resolve(true),

@@ -99,6 +99,8 @@ export interface Told {
   readonly status: 'True' | 'False' | 'Unknown';
   readonly reason: string;
   readonly message: string;
+  /** Time at which the condition must be evaluated again, in milliseconds since the epoch. It is not stored. */
+  readonly wakeAt?: number;
 }
 
 export interface Step<Spec, Uses extends string = string> {

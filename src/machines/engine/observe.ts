@@ -77,13 +77,14 @@ export function observe(kind: Kind, cr: Resource<unknown>, world: World): View {
   const deletion = lifecycle === 'deleting' ? deletionOf(kind, scope, world) : undefined;
   for (const [step, due] of Object.entries(deletion?.dues ?? {})) dues.set(step, due);
   const all = [...findings, ...(deletion?.findings ?? [])];
-  const wakes = all.flatMap((finding) => finding.wakeAt ?? []);
   const learned = learn(
     ledger,
     { owner: cr.metadata.uid },
     deletion?.lesson ?? {},
     ...all.map((finding) => finding.learned ?? {}),
   );
+  const conditions = kind.plan.conditions?.({ ...scope, record: learned }) ?? [];
+  const wakes = [...all, ...conditions].flatMap(({ wakeAt }) => wakeAt ?? []);
   return {
     facts: { lifecycle, steps, deletion: deletion?.facts ?? untouched },
     dues,
@@ -101,7 +102,7 @@ export function observe(kind: Kind, cr: Resource<unknown>, world: World): View {
     foreign: seen.flatMap(({ child }) => child.foreign?.(scope) ?? []),
     kindStatus: { ...kind.plan.status?.({ ...scope, record: learned }), ...scaleOf(kind, scope) },
     serving: servingOf(kind, scope, findings),
-    conditions: kind.plan.conditions?.({ ...scope, record: learned }) ?? [],
+    conditions,
     tolerated: toleratedIn(kind, scope),
   };
 }

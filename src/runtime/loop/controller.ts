@@ -52,7 +52,7 @@ export class Controller {
     const object = fresh ?? old;
     if (object === undefined) return;
     yield [keyFor(kind.declaration.kind, object), 'news'];
-    const weight = weightToOthers(old, fresh);
+    const weight = weightToOthers(kind, old, fresh);
     if (weight === 'none') return;
     yield [ownerKey(this.#options.kinds, object), weight];
     for (const key of this.#users(kind, object.metadata.namespace ?? '', object.metadata.name)) yield [key, weight];

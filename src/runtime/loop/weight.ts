@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { Annotation } from '../../machines/engine/annotations.ts';
+import type { Kind } from '../../machines/engine/kind.ts';
 import type { SecretView } from '../../machines/engine/scope.ts';
 import { courseOf, standingOf } from '../../machines/parts/pods/job.ts';
 import { meaningOf, outcomeOf } from '../../machines/parts/pods/pods.ts';
@@ -91,22 +92,27 @@ export function identity(cr: KubeObject | undefined): string {
 }
 
 /** What a change of a resource is to its owner, and to those that use it. */
-export function weightToOthers(old: KubeObject | undefined, fresh: KubeObject | undefined): Weight {
-  if (old === undefined || fresh === undefined || essence(old) !== essence(fresh)) return 'news';
+export function weightToOthers(kind: Kind, old: KubeObject | undefined, fresh: KubeObject | undefined): Weight {
+  if (old === undefined || fresh === undefined || essence(kind, old) !== essence(kind, fresh)) return 'news';
   return wording(old) === wording(fresh) ? 'none' : 'words';
 }
 
+const healthConditions = ['Ready', 'Available', 'Stalled'];
+
 /** What of a resource others go by: not the wording of its status, nor that it is held. */
-function essence(cr: KubeObject): string {
+function essence(kind: Kind, cr: KubeObject): string {
   const { uid, generation = 0, deletionTimestamp, labels, ownerReferences } = cr.metadata;
   const { [Annotation.operator]: _, ...annotations } = cr.metadata.annotations ?? {};
   const status = (cr['status'] ?? {}) as CommonStatus;
-  const standing = ['Ready', 'Available', 'Stalled'].map((name) =>
+  const standing = healthConditions.map((name) =>
     (status.conditions ?? []).some(
       ({ type, status: holds, observedGeneration = 0 }) =>
         type === name && holds === 'True' && observedGeneration >= generation,
     ),
   );
+  // An owner may copy any condition that is specific to the kind, including its message.
+  const generic = [...healthConditions, 'Reconciling', ...kind.stepNames];
+  const specific = (status.conditions ?? []).filter(({ type }) => !generic.includes(type));
   // Of a change others say that nobody has looked at it yet, until somebody has.
   const isSeen = generation <= 1 || (status.observedGeneration ?? 0) >= generation;
   return JSON.stringify([
@@ -118,6 +124,7 @@ function essence(cr: KubeObject): string {
     ownerReferences,
     isSeen,
     standing,
+    specific.map(({ type, status: value, message }) => [type, value, message]),
     Object.entries(status).filter(([name]) => !common.includes(name)),
   ]);
 }

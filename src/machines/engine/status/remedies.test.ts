@@ -5,8 +5,8 @@ import { remedies } from './remedies.ts';
 
 /** Reasons with which a resource goes on by itself, or that are those of something else than a resource that waits. */
 const needNothing = new Set(
-  `Absent AnnotationMisread Asked Available Bound CleanUpSkipped CopyKnown DataAccepted DataTakenBack DeadlineExceeded DefinitionDeleted
-  DependencyNotAvailable Done Drifted Exists JobRunning JobTerminating KeyChanged NamespaceTerminating NoAddress NoAnswer NoCopyKnown
+  `Absent AnnotationMisread Asked Available BackupExpired BackupRecorded BackupTimeInvalid Bound CleanUpSkipped DataAccepted DataTakenBack DeadlineExceeded DefinitionDeleted
+  DependencyNotAvailable Done Drifted Exists JobRunning JobTerminating KeyChanged NamespaceTerminating NoAddress NoAnswer NoBackupRecorded
   NotNeeded NotReady NotRun OldRunActive Orphaned Overtaken PodNotSeen PodsTerminating Progressing Ready Rendered RollingOut
   SecretChanged SecretNotReady Serving Skipped Succeeded Terminating Unknown UnknownRotation Unseen Valid Waiting`.split(
     /\s+/,

@@ -49,7 +49,7 @@ export function statusFor(
   const outages = outagesAfter(before?.outages ?? [], moment);
   const { since: servingSince } = view.serving;
   return {
-    conditions: wanted.map((condition) => {
+    conditions: wanted.map(({ wakeAt: _, ...condition }) => {
       const old = before?.conditions.find((candidate) => candidate.type === condition.type);
       const lastTransitionTime = old?.status === condition.status ? old.lastTransitionTime : secondOf(now);
       return { ...condition, message: short(condition.message), observedGeneration: generation, lastTransitionTime };

@@ -1,14 +1,39 @@
+import { z } from 'zod';
 import { Annotation } from '../../engine/annotations.ts';
 import type { Told } from '../../engine/kind.ts';
 import type { Scope } from '../../engine/scope.ts';
 
-/** When the databases were last copied, by what whoever copied them has noted on the resource; the operator copies nothing. */
-export function backedUp<Spec>({ cr }: Scope<Spec>): Told {
-  const at = Date.parse(cr.metadata.annotations?.[Annotation.backedUpAt] ?? '');
-  if (Number.isNaN(at)) {
-    const message = 'no copy of its databases is known of: kubectl openstack backup > cloud.sql makes one';
-    return { type: 'BackedUp', status: 'Unknown', reason: 'NoCopyKnown', message };
+/** The spec field that sets when the `BackedUp` condition expires. */
+export const backupMaxAgeHours = z
+  .int()
+  .min(1)
+  .max(8760)
+  .default(48)
+  .describe('Age of the latest recorded backup, in hours, at which the BackedUp condition becomes False.');
+
+const hourMs = 3_600_000;
+
+/** The time of a backup comes from the client's clock, which may be ahead of the operator's clock by this much. */
+const clockSkewMs = 10 * 60_000;
+
+/** Returns the `BackedUp` condition. The client that creates a backup records its time in an annotation. */
+export function backedUp({ cr, now, namespace }: Scope<{ readonly backupMaxAgeHours: number }>): Told {
+  const type = 'BackedUp';
+  const action = `Create a backup: kubectl openstack backup -n ${namespace} > cloud.sql`;
+  const time = Date.parse(cr.metadata.annotations?.[Annotation.backedUpAt] ?? '');
+  if (Number.isNaN(time)) {
+    return { type, status: 'Unknown', reason: 'NoBackupRecorded', message: `No backup is recorded. ${action}` };
   }
-  const message = `the last copy of its databases that is known of was made at ${new Date(at).toISOString().slice(0, 16)}Z`;
-  return { type: 'BackedUp', status: 'True', reason: 'CopyKnown', message };
+  const latest = `The latest recorded backup is dated ${new Date(time).toISOString().slice(0, 16)}Z`;
+  if (time > now + clockSkewMs) {
+    const message = `${latest}, which is in the future. Correct the clock of the client. ${action}`;
+    return { type, status: 'Unknown', reason: 'BackupTimeInvalid', message };
+  }
+  const expiresAt = time + cr.spec.backupMaxAgeHours * hourMs;
+  if (now >= expiresAt) {
+    const message = `${latest}, more than ${cr.spec.backupMaxAgeHours} hours ago. ${action}`;
+    return { type, status: 'False', reason: 'BackupExpired', message };
+  }
+  const wakeAt = Math.min(expiresAt, now + 24 * hourMs);
+  return { type, status: 'True', reason: 'BackupRecorded', message: `${latest}.`, wakeAt };
 }

@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest';
+import { startPlugin } from '../../support/plugin.ts';
+import { rootSql } from '../support/cloud.ts';
+import { useFixture } from '../support/fixture.ts';
+import { begin, grow, members, namespace } from '../support/galera.ts';
+import { cluster } from '../support/kubectl.ts';
+
+useFixture([namespace], () => begin());
+
+async function expectRestoreToRevertMigration(pods: readonly string[]): Promise<void> {
+  const sql = (statements: string): Promise<string> => rootSql(namespace, 'm-0', statements);
+  await sql(`CREATE OR REPLACE DATABASE service;
+    CREATE TABLE service.older (id INT PRIMARY KEY); INSERT INTO service.older SELECT seq FROM service.seq_1_to_50000;
+    CREATE OR REPLACE USER service; GRANT ALL ON service.* TO service;`);
+  const describeData = (pod: string): Promise<string> =>
+    rootSql(
+      namespace,
+      pod,
+      'SET wsrep_sync_wait = 15; SHOW TABLES IN service; CHECKSUM TABLE service.older; SHOW GRANTS FOR service',
+    );
+  const before = await describeData('m-0');
+  const { code, said: dump } = await startPlugin(cluster().kubeconfig, 'backup', '-n', namespace).ended;
+  expect(code).toBe(0);
+
+  await sql('CREATE TABLE service.newer (id INT PRIMARY KEY); DELETE FROM service.older WHERE id < 10');
+  await sql(dump);
+  for (const pod of pods) expect(await describeData(pod)).toBe(before);
+}
+
+it('a restore removes newer tables and keeps the grants of a single server', () =>
+  expectRestoreToRevertMigration(['m-0']));
+
+it('a restore removes newer tables from all Galera members', async () => {
+  await grow();
+  await expectRestoreToRevertMigration(members);
+});
