@@ -76,7 +76,7 @@ it('from a running cloud to its removal', async () => {
   });
   override({ connect: () => Promise.resolve({ client, namespace }) });
   await expectTranscript('clouds-yaml', 'without permission to get Secrets');
-  override({ connect: () => Promise.resolve({ client: admin, namespace }), kubectl: () => Promise.resolve(1) });
+  override({ connect: () => Promise.resolve({ client: admin, namespace }) });
   await expectTranscript('backup', 'interrupted');
 
   const step = (ok: boolean): string => JSON.stringify({ step: 'token', ok, seconds: 1.5, said: 'details' });
