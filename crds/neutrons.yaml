@@ -400,6 +400,17 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9.:]*[A-Za-z0-9])?$')
                       message: write a host name or an address, such as nova-metadata
+                nodeRollout:
+                  description: Rolling update of the Pods that run on each labeled node.
+                  type: object
+                  properties:
+                    maxUnavailable:
+                      description: Number or percentage of nodes that are updated at the same time, such as 2 or "20%". Unreachable nodes do not count. Defaults to 1.
+                      x-kubernetes-validations:
+                        - rule: string(self).matches(r'^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$')
+                          message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
+                      maxLength: 4
+                      x-kubernetes-int-or-string: true
                 extraConfig:
                   default: []
                   description: Options set over those that the operator renders. Refused are credentials, what lets anybody in or has code run, and what is the operator’s to set.

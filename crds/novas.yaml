@@ -415,6 +415,17 @@ spec:
                   enum:
                     - local
                     - ceph
+                nodeRollout:
+                  description: Rolling update of the Pods that run on each labeled node.
+                  type: object
+                  properties:
+                    maxUnavailable:
+                      description: Number or percentage of nodes that are updated at the same time, such as 2 or "20%". Unreachable nodes do not count. Defaults to 1.
+                      x-kubernetes-validations:
+                        - rule: string(self).matches(r'^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$')
+                          message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
+                      maxLength: 4
+                      x-kubernetes-int-or-string: true
                 consoleEndpoint:
                   description: "Where browsers reach the Service -novncproxy, by a proxy of yours. Default: servers have no console by VNC."
                   type: string
@@ -524,6 +535,8 @@ spec:
                   message: "cellName cell0 is the cell that Nova has for servers that never started: write another, such as cell1"
                 - rule: self.virtType == 'fake' || !has(self.computeReplicas)
                   message: "computeReplicas is for virtType fake: leave it out, and label the nodes that are to be computes"
+                - rule: self.virtType != 'fake' || !has(self.nodeRollout)
+                  message: nodeRollout must not be set when virtType is fake, because no Pods run on labeled nodes
                 - rule: self.ephemeralStorage == 'local'
                   message: "ephemeralStorage ceph is not done in this version: leave it out, or write local"
                 - rule: "!has(self.image) || !self.image.matches('(^|/)nova-api(:[^/@]*)?@')"

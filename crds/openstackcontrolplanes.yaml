@@ -1010,6 +1010,16 @@ spec:
                       enum:
                         - Required
                         - Preferred
+                    nodeRollout:
+                      description: Rolling update of the Pods that run on each labeled node.
+                      type: object
+                      properties:
+                        maxUnavailable:
+                          x-kubernetes-validations:
+                            - rule: string(self).matches(r'^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$')
+                              message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
+                          maxLength: 4
+                          x-kubernetes-int-or-string: true
                     sharedWithCNI:
                       default: false
                       description: The OVN of the cluster’s own network. Not in this version.
@@ -1922,6 +1932,16 @@ spec:
                         - geneve
                         - vxlan
                         - gre
+                    nodeRollout:
+                      description: Rolling update of the Pods that run on each labeled node.
+                      type: object
+                      properties:
+                        maxUnavailable:
+                          x-kubernetes-validations:
+                            - rule: string(self).matches(r'^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$')
+                              message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
+                          maxLength: 4
+                          x-kubernetes-int-or-string: true
                     extraConfig:
                       default: []
                       description: Options set over those that the operator renders. Refused are credentials, what lets anybody in or has code run, and what is the operator’s to set.
@@ -2015,6 +2035,8 @@ spec:
                       message: "cellName cell0 is the cell that Nova has for servers that never started: write another, such as cell1"
                     - rule: self.virtType == 'fake' || !has(self.computeReplicas)
                       message: "computeReplicas is for virtType fake: leave it out, and label the nodes that are to be computes"
+                    - rule: self.virtType != 'fake' || !has(self.nodeRollout)
+                      message: nodeRollout must not be set when virtType is fake, because no Pods run on labeled nodes
                     - rule: "!has(self.image) || !self.image.matches('(^|/)nova-api(:[^/@]*)?@')"
                       message: "image stands for several images, of which nova-api is one: write it with a tag and without a digest"
                   description: The servers of a cloud, and the computes that they run on.
@@ -2196,6 +2218,16 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 32
+                    nodeRollout:
+                      description: Rolling update of the Pods that run on each labeled node.
+                      type: object
+                      properties:
+                        maxUnavailable:
+                          x-kubernetes-validations:
+                            - rule: string(self).matches(r'^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$')
+                              message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
+                          maxLength: 4
+                          x-kubernetes-int-or-string: true
                     extraConfig:
                       default: []
                       description: Options set over those that the operator renders. Refused are credentials, what lets anybody in or has code run, and what is the operator’s to set.

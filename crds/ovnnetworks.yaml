@@ -239,6 +239,17 @@ spec:
                   enum:
                     - Required
                     - Preferred
+                nodeRollout:
+                  description: Rolling update of the Pods that run on each labeled node.
+                  type: object
+                  properties:
+                    maxUnavailable:
+                      description: Number or percentage of nodes that are updated at the same time, such as 2 or "20%". Unreachable nodes do not count. Defaults to 1.
+                      x-kubernetes-validations:
+                        - rule: string(self).matches(r'^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$')
+                          message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
+                      maxLength: 4
+                      x-kubernetes-int-or-string: true
                 sharedWithCNI:
                   default: false
                   description: The OVN of the cluster’s own network. Not in this version.

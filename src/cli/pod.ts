@@ -1,6 +1,7 @@
 import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
+import { controllerOf } from '../machines/engine/ownership.ts';
 import { eventsAbout } from '../runtime/loop/events.ts';
 import type { Ref } from '../web/cause.ts';
 import { troubledContainer } from '../web/children.ts';
@@ -65,6 +66,8 @@ export async function reportOf(client: KubeClient, namespace: string, object: Re
     ({ reason, at }) => reason === 'Unhealthy' && !(Date.parse(at) < unreadySince - lagMs),
   );
   const lostNode = await lostNodeOf(client, pod.spec?.nodeName);
+  // A DaemonSet rollout skips lost nodes, so this Pod is not the cause.
+  if (lostNode !== undefined && controllerOf(pod)?.kind === Builtin.DaemonSet.kind) return undefined;
   return {
     name,
     ...(deletionTimestamp === undefined ? {} : { endsSince: deletionTimestamp }),

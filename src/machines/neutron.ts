@@ -12,6 +12,7 @@ import { configFiles, sourceOf } from './parts/data/config.ts';
 import type { Schema } from './parts/data/schema.ts';
 import { metadataAgent, metadataAgentFiles } from './parts/nodes/neutron-node.ts';
 import { nodesStep } from './parts/nodes/node-part.ts';
+import { nodeRollout } from './parts/nodes/node-rollout.ts';
 import { apiColumn, apiStatus, apiStatusOf, networkPort as port, serviceUrl } from './parts/openstack/api.ts';
 import { catalogFiles, otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
 import { apiCertificate, certificateConditions } from './parts/tls/api-certificate.ts';
@@ -69,6 +70,7 @@ const spec = z.strictObject({
   novaMetadataHost: hostName
     .default('nova-metadata')
     .describe('Host of Nova’s metadata API, where the metadata agent asks for servers.'),
+  nodeRollout,
   extraConfig: extraConfig(['neutron.conf', 'ml2_conf.ini']),
 });
 

@@ -10,6 +10,7 @@ import { transportSecret } from './parts/data/transport.ts';
 import { volumeOf } from './parts/data/volume.ts';
 import { counted } from './parts/nodes/counted.ts';
 import { nodesStep } from './parts/nodes/node-part.ts';
+import { nodeRollout } from './parts/nodes/node-rollout.ts';
 import { ovnNodeParts } from './parts/nodes/ovn-node.ts';
 import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { budget } from './parts/pods/budget.ts';
@@ -49,6 +50,7 @@ const spec = z.strictObject({
       'Databases that are clusters: of 3 members any one may be lost. They stay so; one member is a count of 1.',
     ),
   spread,
+  nodeRollout,
   sharedWithCNI: z.boolean().default(false).describe('The OVN of the cluster’s own network. Not in this version.'),
   externalNorthboundDB: text(
     255,

@@ -70,6 +70,8 @@ interface ReadyCloudOptions extends Pick<WorldOptions, 'nodes' | 'delays' | 'his
   readonly settings?: Settings;
   /** Namespace of the resources. `TestCloud.apply`, `get` and `cr` always use `default`. */
   readonly namespace?: string;
+  /** Labels of that namespace. */
+  readonly namespaceLabels?: Readonly<Record<string, string>>;
 }
 
 const snapshots = new Map<string, ReturnType<typeof bringUp>>();
@@ -100,6 +102,8 @@ async function bringUp(resources: readonly Manifest[], options: ReadyCloudOption
   const { admin, clock, world } = cloud;
   if (target !== namespace)
     await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: target } });
+  if (options.namespaceLabels !== undefined)
+    await admin.mergePatch(Builtin.Namespace, { name: target }, { metadata: { labels: options.namespaceLabels } });
   const operator = await cloud.start({ settings });
   for (const [kind, name, spec] of resources) await cloud.apply(kind, name, spec, { namespace: target });
   const isUp = await clock.until(() =>

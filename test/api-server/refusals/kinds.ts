@@ -15,7 +15,7 @@ import {
 } from './field.ts';
 import { endpoints } from './endpoints.ts';
 import { extraConfig } from './extra-config.ts';
-import { issuerRef, immutable, networkPolicy, ofSeveral, release, secret, storage } from './shared.ts';
+import { issuerRef, immutable, networkPolicy, nodeRollout, ofSeveral, release, secret, storage } from './shared.ts';
 
 /** What is a kind's own, or other than in `shared`. */
 export interface Own {
@@ -191,6 +191,12 @@ export const ownOf: Readonly<Record<string, Own>> = {
           says: rule('!has(self.computeReplicas)'),
         })),
       ),
+      nodeRollout: also(nodeRollout, {
+        what: 'nodeRollout with the fake driver',
+        spec: { virtType: 'fake', nodeRollout: {} },
+        field: 'spec',
+        says: rule('!has(self.nodeRollout)'),
+      }),
       ephemeralStorage: firstOnly('ephemeralStorage', ['local', 'ceph']),
     },
   },

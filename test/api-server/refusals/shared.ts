@@ -196,6 +196,22 @@ export function ofSeveral(base: string): Field {
 
 export const release: Field = choice('release', ['2025.1', '2025.2', '2026.1', '2026.2']);
 
+const maxUnavailable = 'nodeRollout.maxUnavailable';
+
+export const nodeRollout: Field = {
+  mistakes: [
+    ...[0, -1, 10_000, '0%', '101%', '1.5', 'all', ''].map((value) =>
+      wrong(maxUnavailable, value, rule('string(self).matches(')),
+    ),
+    wrong(maxUnavailable, '10000', 'may not be more than 4'),
+    wrong(maxUnavailable, 0.5, 'must be of type integer,string: "number"'),
+  ],
+  takes: [1, 9999, '2', '1%', '100%'].map((value) => ({
+    what: `${maxUnavailable}: ${JSON.stringify(value)}`,
+    spec: { nodeRollout: { maxUnavailable: value } },
+  })),
+};
+
 /** By the name of the field: a kind that has it has these, unless it says otherwise of its own. */
 export const shared: Readonly<Record<string, Field>> = {
   replicas: taking(count('replicas', 32), 'replicas', null),
@@ -211,6 +227,7 @@ export const shared: Readonly<Record<string, Field>> = {
   ),
   resources,
   nodeSelector,
+  nodeRollout,
   tolerations,
   storage: storage('storage'),
   deletionPolicy: { ...choice('deletionPolicy', ['Retain', 'Delete']), full: 'Delete' },

@@ -29,9 +29,15 @@ describe('the rules', () => {
     for (const { apiGroups, resources } of all) {
       expect(apiGroups).not.toContain('rbac.authorization.k8s.io');
       expect(
-        resources.filter((name) => /^(pods\/|serviceaccounts|nodes|roles|clusterroles|bindings)/.test(name)),
+        resources.filter((name) => /^(pods\/|serviceaccounts|nodes\/|roles|clusterroles|bindings)/.test(name)),
       ).toEqual([]);
     }
+  });
+
+  it('allow Nodes only to be listed and watched', () => {
+    expect(all.filter(({ resources }) => resources.includes('nodes')).map(({ verbs }) => verbs)).toEqual([
+      ['list', 'watch'],
+    ]);
   });
 
   it('let no Pod be made, and nothing that holds data be replaced', () => {

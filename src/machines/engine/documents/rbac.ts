@@ -75,7 +75,8 @@ export function rulesFor(kinds: readonly Kind[]): Rules {
     if (deletable.includes(resourceName(child.type))) need(child.type, 'delete');
     if (child.type === Builtin.StatefulSet) need(Builtin.Pod, 'delete');
     if (child.verb === 'claim') need(Builtin.StorageClass, 'list', 'watch');
-    if (child.type === Builtin.DaemonSet) need(Builtin.Namespace, 'list', 'watch');
+    if (child.type === Builtin.DaemonSet)
+      for (const type of [Builtin.Namespace, Builtin.Node]) need(type, 'list', 'watch');
   }
   need(Builtin.Pod, 'list', 'watch');
   need(Builtin.Namespace, 'get');

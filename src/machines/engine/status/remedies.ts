@@ -88,6 +88,20 @@ export const remedies: Readonly<Record<string, Remedy>> = {
       'Its node does not answer. Only where that is gone for good, delete the Node: the Pod starts elsewhere then. Where the node comes back, two would write to one volume.',
     commands: ['kubectl get nodes', describe],
   },
+  NodePodStuckTerminating: {
+    isForPeople: true,
+    about:
+      'A DaemonSet Pod does not terminate and blocks the rollout. Its replacement can start only on the same node. If the node is Ready, check the finalizers of the Pod and the kubelet log. If the node is permanently lost, evacuate its instances and delete the Node.',
+    commands: ['kubectl get nodes', describe],
+    more: 'nodes.md#unreachable-nodes',
+  },
+  TooManyUnreachableNodes: {
+    isForPeople: true,
+    about:
+      'More than half of the nodes are unreachable, so the rollout has stopped. Check whether the change caused this. Restore or delete the nodes, or raise nodeRollout.maxUnavailable above their number.',
+    commands: ['kubectl get nodes', edit],
+    more: 'nodes.md#unreachable-nodes',
+  },
   MemberMissing: {
     isForPeople: true,
     about:

@@ -8,6 +8,7 @@ import { generated, password, secretDigest } from '../data/secret.ts';
 import { optional } from '../optional.ts';
 import { isBlocked, job, type Blocked } from '../pods/job.ts';
 import type { Program } from '../pods/pod-spec.ts';
+import { isNodeUnreachable } from '../pods/daemon-set.ts';
 import { isLeaving, podsOf } from '../pods/pods.ts';
 
 /**
@@ -71,7 +72,9 @@ export function revoked<Spec>(all: readonly Credential<Spec>[], children: readon
     const open = (scope: Scope<Spec>): Finding['by'] | undefined => {
       const late = before.map((each) => each.look(scope)).find(({ is, due }) => is !== 'ready' || due !== undefined);
       // A rollout is complete while Pods of before still answer what they were asked.
-      const leaving = workloads.flatMap(({ id }) => podsOf(scope, id)).find(isLeaving);
+      // A Pod on a lost node never finishes terminating. Its replacement reads the new credential.
+      const pods = workloads.flatMap(({ id }) => podsOf(scope, id));
+      const leaving = pods.find((pod) => isLeaving(pod) && !isNodeUnreachable(scope, pod));
       return late?.by ?? (leaving && { kind: 'Pod', name: leaving.metadata.name });
     };
     return heldFor(open, jobFor(credential, 'revoke'));

@@ -12,7 +12,7 @@ import { kollaFiles, kollaPod, type KollaProgram } from '../pods/kolla-pod.ts';
 import type { Secured } from '../spec.ts';
 import type { Imaged } from '../data/releases.ts';
 import { siblingImage } from '../pods/pod-spec.ts';
-import { daemonSet } from '../pods/workload.ts';
+import { daemonSet } from '../pods/daemon-set.ts';
 import { nodeLabel, nodePart } from './node-part.ts';
 import { knowDatapath, openVSwitchDB, openVSwitchRun, ovsVsctl } from './ovn-node.ts';
 

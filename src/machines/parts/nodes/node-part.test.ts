@@ -4,7 +4,7 @@ import { live, scopeWith } from '../../../../test/support/scope.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { fold } from '../../engine/machine/facts.ts';
 import { kollaPod } from '../pods/kolla-pod.ts';
-import { daemonSet } from '../pods/workload.ts';
+import { daemonSet } from '../pods/daemon-set.ts';
 import { nodeLabel, nodePart } from './node-part.ts';
 
 const program = { name: 'switch', image: 'switch:1', command: ['switch'], mounts: [] };

@@ -10,7 +10,7 @@ import type { Imaged } from '../data/releases.ts';
 import { siblingImage } from '../pods/pod-spec.ts';
 import { nodesOf, podsOf } from '../pods/pods.ts';
 import { clearing } from '../tls/error-queue.ts';
-import { daemonSet } from '../pods/workload.ts';
+import { daemonPodsOf, daemonSet, isNodeUnreachable } from '../pods/daemon-set.ts';
 import { nodeLabel, nodePart } from './node-part.ts';
 import { openVSwitchRun } from './ovn-node.ts';
 
@@ -71,9 +71,9 @@ export function computeNode<Spec extends NovaSpec>(part: {
   );
 }
 
-/** Nodes whose compute is ready, by the names that Nova knows them by. */
+/** Returns the reachable nodes whose compute is ready. Nova uses the node name as the host name. */
 export function computeHosts<Spec>(scope: Scope<Spec>): string[] {
-  return nodesOf(podsOf(scope, id));
+  return nodesOf(podsOf(scope, id).filter((pod) => !isNodeUnreachable(scope, pod)));
 }
 
 /** Nodes that have a Pod of it, in whatever state. */
@@ -81,11 +81,11 @@ export function computeNodes<Spec>(scope: Scope<Spec>): string[] {
   return podsOf(scope, id).flatMap((pod) => (typeof pod['nodeName'] === 'string' ? pod['nodeName'] : []));
 }
 
-/** Whether each node that it is to run on is one of those that are ready. What was seen of the two may differ in age. */
+/** Returns true if the cache has a ready or unreachable Pod for every node. The Pod cache can lag behind the DaemonSet. */
 export function hasEveryNode<Spec>(scope: Scope<Spec>): boolean {
   const set = scope.lookup.get(Builtin.DaemonSet, { namespace: scope.namespace, name: childName(scope, suffix) });
-  const { desiredNumberScheduled } = (set?.['status'] ?? {}) as { desiredNumberScheduled?: number };
-  return desiredNumberScheduled === computeHosts(scope).length;
+  const { total, unreachableNodes } = daemonPodsOf(scope, id, set);
+  return set !== undefined && total === computeHosts(scope).length + unreachableNodes.length;
 }
 
 function nodes<Spec>(scope: Scope<Spec>): Record<string, string> {

@@ -132,7 +132,10 @@ describe('Open vSwitch on a node', () => {
     const tolerations = [{ operator: 'Exists' }];
     const spec = { nodeSelector: { disk: 'ssd' }, resources: { limits: { memory: '1Gi' } }, tolerations };
     for (const id of ['ovs', 'controller']) {
-      expect(podOf(id, spec)).toMatchObject({ nodeSelector: { 'openstack.k8s.io/network': 'ns.a' }, tolerations });
+      expect(podOf(id, spec)).toMatchObject({
+        nodeSelector: { 'openstack.k8s.io/network': 'ns.a' },
+        tolerations: expect.arrayContaining(tolerations),
+      });
       expect(podOf(id, spec).nodeSelector).not.toHaveProperty('disk');
       expect(JSON.stringify(podOf(id, spec))).not.toContain('1Gi');
     }

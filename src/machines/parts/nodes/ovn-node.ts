@@ -7,7 +7,7 @@ import { transportOf } from '../data/transport.ts';
 import { kollaFiles, kollaPod, type KollaProgram, type NodeMount } from '../pods/kolla-pod.ts';
 import type { Imaged } from '../data/releases.ts';
 import { siblingImage } from '../pods/pod-spec.ts';
-import { daemonSet } from '../pods/workload.ts';
+import { daemonSet } from '../pods/daemon-set.ts';
 import { nodeLabel, nodePart } from './node-part.ts';
 
 /** What OVNNetwork says that matters on nodes. */
@@ -61,6 +61,7 @@ export function ovnNodeParts<Spec extends OvnSpec>(part: {
     nodePart(
       daemonSet<Spec>({
         id: 'ovs',
+        isNodeLocal: true,
         image: (scope) => image(scope, 'openvswitch-db-server'),
         config: restartedBy(switching),
         pod: (scope) =>

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { Rule } from '../../engine/kind.ts';
+import { nodeRollout } from '../nodes/node-rollout.ts';
 import { siblingRules } from '../pods/pod-spec.ts';
 import { databaseRules, ref, serviceFields, text } from '../spec.ts';
 import { consoleEndpoint } from './consoles.ts';
@@ -34,6 +35,7 @@ export const novaSpec = z.strictObject({
     .enum(['local', 'ceph'])
     .default('local')
     .describe('Where disks of servers lie. This version knows local.'),
+  nodeRollout,
   consoleEndpoint,
   extraConfig: extraConfig(['nova.conf']),
 });
@@ -51,6 +53,10 @@ export const novaRules: readonly Rule[] = [
   {
     rule: "self.virtType == 'fake' || !has(self.computeReplicas)",
     message: 'computeReplicas is for virtType fake: leave it out, and label the nodes that are to be computes',
+  },
+  {
+    rule: "self.virtType != 'fake' || !has(self.nodeRollout)",
+    message: 'nodeRollout must not be set when virtType is fake, because no Pods run on labeled nodes',
   },
   {
     rule: "self.ephemeralStorage == 'local'",

@@ -7,6 +7,8 @@ export interface Rollout {
   readonly rolling: boolean;
   /** Where it is not complete, it says what is missing. */
   readonly message: string;
+  /** The Pods that can block this rollout. Defaults to all Pods of the workload. */
+  readonly pods?: readonly KubeObject[];
   readonly failed?:
     | undefined
     | {
@@ -104,7 +106,7 @@ export function statefulSetState(live: KubeObject, hasOld?: boolean): Rollout {
   };
 }
 
-interface NodeCounts {
+export interface NodeCounts {
   observedGeneration?: number;
   desiredNumberScheduled?: number;
   updatedNumberScheduled?: number;

@@ -37,7 +37,8 @@ export function statefulSet<Spec>(part: SetPart<Spec>): Child<Spec> {
   const set = workload(
     part,
     Builtin.StatefulSet,
-    (live, pods, spec) => (isByHand(live) ? membersState(live, pods, part.replicas(spec)) : statefulSetState(live)),
+    (live, pods, { cr }) =>
+      isByHand(live) ? membersState(live, pods, part.replicas(cr.spec)) : statefulSetState(live),
     (scope) => ({
       replicas: areMembers(scope) ? replicasNow(clusterIn(scope, part)) : part.replicas(scope.cr.spec),
       serviceName: part.service(scope),

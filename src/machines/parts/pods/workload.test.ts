@@ -6,7 +6,8 @@ import { type Spec, scope, common, api, set, stored, up, once } from '../../../.
 import { type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import type { Child } from '../../engine/child.ts';
-import { daemonSet, deployment } from './workload.ts';
+import { daemonSet } from './daemon-set.ts';
+import { deployment } from './workload.ts';
 
 describe('a Deployment', () => {
   it('does not count as serving just after its program has failed, and is asked again once that is over', () => {
@@ -237,6 +238,16 @@ describe('a Pod that does not end', () => {
     const found = seen(-30_000);
     expect(found).toMatchObject({ stalled: true, reason: 'PodLingers', by: { kind: 'Pod', name: 'a-api-x' } });
     expect(found.message).toContain('kubectl get node gone');
+  });
+
+  it('does not get the advice for a StatefulSet if it belongs to a DaemonSet', () => {
+    const daemons = daemonSet<Spec>(common);
+    const status = { observedGeneration: 2, desiredNumberScheduled: 1 };
+    expect(daemons.look(scope({ objects: [stored(daemons, {}, status), going(-30_000)] }))).toMatchObject({
+      stalled: true,
+      reason: 'NodePodStuckTerminating',
+      by: { kind: 'Pod', name: 'a-api-x' },
+    });
   });
 });
 

@@ -11,15 +11,7 @@ import { drained } from './drained.ts';
 import { apart } from './pod-spec.ts';
 import { askedAgain, missingPods, notLetIn } from './missing-pods.ts';
 import { isAnyLost, lasting, lingering, notReady, podsOf, settlingIn, timesOf, troubleIn } from './pods.ts';
-import {
-  type Counts,
-  daemonSetState,
-  deploymentState,
-  imageOf,
-  patienceMs,
-  type Rollout,
-  wantedReplicas,
-} from './rollout.ts';
+import { type Counts, deploymentState, imageOf, patienceMs, type Rollout, wantedReplicas } from './rollout.ts';
 
 export interface WorkloadPart<Spec> {
   readonly id: string;
@@ -70,12 +62,7 @@ function strategyOf(type: 'Recreate' | undefined, replicas: number): object {
   return replicas < 4 ? {} : { strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0 } } };
 }
 
-/** A DaemonSet: one Pod on each node that its template selects. */
-export function daemonSet<Spec>(part: WorkloadPart<Spec>): Child<Spec> {
-  return workload(part, Builtin.DaemonSet, daemonSetState, () => ({}));
-}
-
-type RolloutOf<Spec> = (live: KubeObject, pods: readonly KubeObject[], spec: Spec) => Rollout;
+type RolloutOf<Spec> = (live: KubeObject, pods: readonly KubeObject[], scope: Scope<Spec>) => Rollout;
 
 /** A workload of this type; `spec`: what is its own in it, beside selector and template. */
 export function workload<Spec>(
@@ -174,8 +161,9 @@ function judge<Spec>(
   const at = `${live.kind}/${live.metadata.name}`;
   const runs = isSameImage(image, imageOf(live));
   const known = scope.record.settled[part.id];
-  const pods = podsOf(scope, part.id);
-  const rollout = rolloutOf(live, pods, scope.cr.spec);
+  const allPods = podsOf(scope, part.id);
+  const rollout = rolloutOf(live, allPods, scope);
+  const pods = rollout.pods ?? allPods;
   const wasReady = known === image && runs && !rollout.rolling;
   const settling = wasReady ? settlingIn(pods, scope.now) : undefined;
   if (settling !== undefined) {

@@ -1,0 +1,25 @@
+import { z } from 'zod';
+import { refusedUnless } from '../spec.ts';
+
+const format = /^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$/;
+const message = 'maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%';
+
+/** The spec field that configures the rolling update of a resource's DaemonSets. */
+export const nodeRollout = z
+  .strictObject({
+    maxUnavailable: z
+      .union([
+        z.int().min(1),
+        z
+          .string()
+          .max(4)
+          .refine((value) => format.test(value), message),
+      ])
+      .meta(refusedUnless({ rule: `string(self).matches(r'${format.source}')`, message }))
+      .optional()
+      .describe(
+        'Number or percentage of nodes that are updated at the same time, such as 2 or "20%". Unreachable nodes do not count. Defaults to 1.',
+      ),
+  })
+  .optional()
+  .describe('Rolling update of the Pods that run on each labeled node.');

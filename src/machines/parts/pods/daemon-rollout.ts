@@ -1,0 +1,64 @@
+import type { KubeObject } from '../../../kube/object.ts';
+import { ForeignLabel } from '../../engine/annotations.ts';
+import { isLeaving, isReady } from './pods.ts';
+import { daemonSetState, type NodeCounts, type Rollout } from './rollout.ts';
+
+/** The Pods of one DaemonSet, split by the state of their nodes. */
+export interface DaemonPods {
+  readonly reachable: readonly KubeObject[];
+  readonly unreachable: readonly KubeObject[];
+  /** Sorted node names. */
+  readonly unreachableNodes: readonly string[];
+  /** Number of nodes, including the unreachable ones. */
+  readonly total: number;
+}
+
+/** Returns the progress of a DaemonSet's rollout on its reachable nodes. */
+export function daemonRollout(live: KubeObject, pods: DaemonPods): Rollout {
+  const { reachable, unreachable, unreachableNodes, total } = pods;
+  const status = (live['status'] ?? {}) as NodeCounts;
+  const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
+  if (unreachable.length === 0 || !isObserved) return { ...daemonSetState(live), pods: reachable };
+
+  const { desiredNumberScheduled = 0, updatedNumberScheduled = 0, numberAvailable = 0 } = status;
+  // The controller deletes an outdated Pod as soon as it is unavailable. On a lost node, that Pod stays terminating.
+  const running = [...reachable, ...unreachable].filter((pod) => !isLeaving(pod));
+  const revisions = new Set(running.map(({ metadata }) => metadata.labels?.[ForeignLabel.revision]));
+  const rolling =
+    revisions.size > 1 || updatedNumberScheduled + unreachable.filter(isLeaving).length < desiredNumberScheduled;
+  const ready = Math.min(numberAvailable, reachable.filter(isReady).length);
+  const complete = !rolling && reachable.every(isReady) && ready + unreachable.length >= desiredNumberScheduled;
+  const count = rolling ? Math.min(ready, updatedNumberScheduled) : ready;
+  return {
+    complete,
+    rolling,
+    message: `${count} of ${total} nodes ready; ${describeUnreachable(unreachableNodes)}`,
+    pods: reachable,
+    ...(rolling && hasTooManyUnreachable(pods) ? { failed: tooManyUnreachable } : {}),
+  };
+}
+
+const tooManyUnreachable = {
+  reason: 'TooManyUnreachableNodes',
+  message:
+    'the rollout does not skip more than half of the nodes; restore or delete the nodes, or raise nodeRollout.maxUnavailable',
+};
+
+/** The change itself may be what disconnects the nodes, for example an Open vSwitch update. It must not reach them all. */
+export function hasTooManyUnreachable({ unreachableNodes: { length }, total }: DaemonPods): boolean {
+  return length > 1 && length * 2 > total;
+}
+
+/** Returns a clause such as `Node/a, Node/b are unreachable`. */
+export function describeUnreachable(nodes: readonly string[]): string {
+  return `${listNodes(nodes)} ${nodes.length === 1 ? 'is' : 'are'} unreachable`;
+}
+
+const MAX_NAMED_NODES = 5;
+
+/** Formats node names for a message: `Node/a, Node/b and 7 more`. */
+export function listNodes(nodes: readonly string[]): string {
+  const named = nodes.slice(0, MAX_NAMED_NODES).map((name) => `Node/${name}`);
+  const more = nodes.length - named.length;
+  return `${named.join(', ')}${more === 0 ? '' : ` and ${more} more`}`;
+}

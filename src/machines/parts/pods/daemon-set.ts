@@ -1,0 +1,126 @@
+import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import type { Child, Finding } from '../../engine/child.ts';
+import { childName, type Scope } from '../../engine/scope.ts';
+import { daemonRollout, hasTooManyUnreachable, type DaemonPods } from './daemon-rollout.ts';
+import { isReady, isUnheard, notReady, podsOf, troubleIn } from './pods.ts';
+import { workload, type WorkloadPart } from './workload.ts';
+
+/** The fields of a custom resource that apply to all of its DaemonSets. */
+interface DaemonSpec {
+  readonly nodeRollout?: { readonly maxUnavailable?: number | string | undefined } | undefined;
+  readonly networkPolicy?: object | undefined;
+}
+
+interface DaemonSetPart<Spec> extends WorkloadPart<Spec> {
+  /** Set if the Pods never connect to the control plane, so that a NetworkPolicy cannot affect them. */
+  readonly isNodeLocal?: true;
+}
+
+/**
+ * A DaemonSet that is `ready` when it is rolled out on all reachable nodes (ADR 32).
+ *
+ * The DaemonSet controller counts a Pod on an unreachable node against `maxUnavailable`, so the operator adds one to
+ * that budget for each such node. The controller replaces the Pod when the node returns.
+ */
+export function daemonSet<Spec>(part: DaemonSetPart<Spec>): Child<Spec> {
+  const child = workload(
+    { ...part, pod: (scope) => withLostNodeTolerations(part.pod(scope)) },
+    Builtin.DaemonSet,
+    (live, _, scope) => daemonRollout(live, daemonPodsOf(scope, part.id, live)),
+    (scope) => {
+      const name = childName(scope, part.suffix ?? part.id);
+      const live = scope.lookup.get(Builtin.DaemonSet, { namespace: scope.namespace, name });
+      const maxUnavailable = rolloutBudget(scope.cr.spec as DaemonSpec, daemonPodsOf(scope, part.id, live));
+      return { updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable, maxSurge: 0 } } };
+    },
+  );
+  return {
+    ...child,
+    look: (scope) => withNodeDiagnosis(scope, part, child.look(scope)),
+    foreign: (scope) => suspectNodes(podsOf(scope, part.id)).map((name) => ({ type: Builtin.Node, ref: { name } })),
+  };
+}
+
+/** Returns the Pods of a component, split by the state of their nodes. `live` is their DaemonSet, if it exists. */
+export function daemonPodsOf<Spec>(scope: Scope<Spec>, component: string, live: KubeObject | undefined): DaemonPods {
+  const pods = podsOf(scope, component);
+  const unreachable = pods.filter((pod) => isNodeUnreachable(scope, pod));
+  const reachable = pods.filter((pod) => !unreachable.includes(pod));
+  const { desiredNumberScheduled = 0 } = (live?.['status'] ?? {}) as { desiredNumberScheduled?: number };
+  // The DaemonSet does not count a node that has an untolerated NoSchedule taint, although its Pod stays.
+  const occupied = nodeNamesOf([...unreachable, ...reachable.filter(isReady)]).length;
+  return {
+    reachable,
+    unreachable,
+    unreachableNodes: nodeNamesOf(unreachable),
+    total: live === undefined ? 0 : Math.max(desiredNumberScheduled, occupied),
+  };
+}
+
+/** Returns the sorted names of the nodes that these Pods are bound to. */
+export function nodeNamesOf(pods: readonly KubeObject[]): string[] {
+  return [...new Set(pods.map((pod) => pod['nodeName']).filter((name) => typeof name === 'string'))].sort();
+}
+
+/** Returns true if the Pod's status, or its Node if the operator watches it, shows that the node is down. */
+export function isNodeUnreachable<Spec>({ lookup }: Scope<Spec>, pod: KubeObject): boolean {
+  if (isUnheard(pod)) return true;
+  const name = pod['nodeName'];
+  if (typeof name !== 'string' || isReady(pod)) return false;
+  const status = lookup.get(Builtin.Node, { name })?.['status'] as NodeStatus | undefined;
+  return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status !== 'True') === true;
+}
+
+interface NodeStatus {
+  readonly conditions?: readonly { readonly type: string; readonly status: string }[];
+}
+
+/** Bounds the number of watches while many Pods are starting or failing. */
+const MAX_WATCHED_NODES = 16;
+
+/**
+ * Returns the nodes whose Pods are not ready. Kubernetes marks only ready Pods when it loses a node, so for these Pods
+ * only the Node shows the difference between a failing container and a lost node.
+ */
+function suspectNodes(pods: readonly KubeObject[]): string[] {
+  return nodeNamesOf(pods.filter((pod) => !isReady(pod) && !isUnheard(pod))).slice(0, MAX_WATCHED_NODES);
+}
+
+/** Without these tolerations, a lost node drops out of `desiredNumberScheduled`, and a deleted Pod is not recreated. */
+function withLostNodeTolerations(pod: V1PodSpec): V1PodSpec {
+  const tolerations = ['unreachable', 'not-ready'].map((taint): V1Toleration => ({
+    key: `node.kubernetes.io/${taint}`,
+    operator: 'Exists',
+    effect: 'NoSchedule',
+  }));
+  return { ...pod, tolerations: [...(pod.tolerations ?? []), ...tolerations] };
+}
+
+function rolloutBudget({ nodeRollout }: DaemonSpec, pods: DaemonPods): number | string {
+  const configured = String(nodeRollout?.maxUnavailable ?? 1);
+  const skipped = hasTooManyUnreachable(pods) ? 0 : pods.unreachableNodes.length;
+  if (!configured.endsWith('%')) return Number(configured) + skipped;
+  // Kubernetes also rounds a percentage up.
+  return skipped === 0 ? configured : Math.ceil((pods.total * Number.parseInt(configured)) / 100) + skipped;
+}
+
+/** Binding a Pod to its node does not trigger a reconcile, and on a lost node no other event follows. */
+const BINDING_POLL_MS = 10_000;
+
+const NETWORK_POLICY_HINT =
+  'network policies are on: check that networkPolicy.nodeCIDRs covers the nodes, and on Cilium set policyCIDRMatchMode=nodes';
+
+/** Adds the causes and remedies that apply only to Pods on the host network of a fixed node. */
+function withNodeDiagnosis<Spec>(scope: Scope<Spec>, part: DaemonSetPart<Spec>, found: Finding): Finding {
+  if (found.is !== 'progressing') return found;
+  if (found.reason === 'PodLingers') return { ...found, reason: 'NodePodStuckTerminating' };
+  const pods = podsOf(scope, part.id).filter((pod) => !isNodeUnreachable(scope, pod));
+  const hasPolicies = (scope.cr.spec as DaemonSpec).networkPolicy !== undefined && part.isNodeLocal !== true;
+  const isBinding = pods.some((pod) => pod['nodeName'] === undefined && troubleIn([pod]) === undefined);
+  return {
+    ...found,
+    ...(hasPolicies && notReady(pods) !== undefined ? { message: `${found.message}; ${NETWORK_POLICY_HINT}` } : {}),
+    ...(isBinding ? { wakeAt: Math.min(found.wakeAt ?? Infinity, scope.now + BINDING_POLL_MS) } : {}),
+  };
+}
