@@ -31,8 +31,7 @@ describe('the start of MariaDB', () => {
       expect(start()).toBe(0);
       expect(shell.calls().at(-1)).toBe('mariadbd --defaults-file=my.cnf --init-file=init.sql');
     }
-    for (const host of ['%', 'localhost'])
-      expect(fileOf('init.sql').split('\n')).toContain(`ALTER USER 'root'@'${host}' IDENTIFIED BY 'pw';`);
+    expect(fileOf('init.sql').split('\n')).toContain("ALTER USER 'root'@'%' IDENTIFIED BY 'pw' ACCOUNT UNLOCK;");
   });
 
   it('installs once, and again only where that was interrupted', () => {

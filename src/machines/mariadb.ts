@@ -4,6 +4,7 @@ import type { Files } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { childName, type Scope } from './engine/scope.ts';
 import { ini } from './engine/text.ts';
+import { accountFiles } from './parts/data/mariadb-accounts.ts';
 import { neverOlder } from './parts/data/never-older.ts';
 import { roomAt } from './parts/data/room.ts';
 import { generated, password } from './parts/data/secret.ts';
@@ -97,6 +98,7 @@ export const mariadb = defineKind(
           generated<Spec>({
             id: 'root-password',
             keys: { password: password(32) },
+            rotate: { as: 'root-password' },
             irreplaceable: (scope) => {
               // One that is somebody else's holds nothing of ours, and is told as that.
               const isOurs = (at: number): boolean =>
@@ -193,7 +195,7 @@ function dataID(scope: Scope<Spec>): { dataID?: string } {
   return id === undefined ? {} : { dataID: id };
 }
 
-/** A real query, with the password: `ping` succeeds even where access is denied. */
+/** Runs a query, because `ping` also succeeds when access is denied. */
 const query = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--batch', '--execute', 'SELECT 1'];
 
 /**
@@ -210,20 +212,7 @@ function claimOf(scope: { readonly name: string }): string {
 }
 
 function files(scope: Scope<Spec>): Files {
-  const root = childName(scope, 'root-password');
-  const login = (where: string) =>
-    [
-      `[client]\n${where}user = root\npassword = "`,
-      { secret: root, key: 'password', as: 'option' as const },
-      '"\n',
-    ] as const;
-  const account = (host: string) =>
-    [
-      `ALTER USER 'root'@'${host}' IDENTIFIED BY '`,
-      { secret: root, key: 'password', as: 'sql' as const },
-      "';\n",
-    ] as const;
-  const galera = isCluster(scope.cr.spec) ? galeraOptions(root) : undefined;
+  const galera = isCluster(scope.cr.spec) ? galeraOptions() : undefined;
   return {
     'my.cnf': ini({
       ...galera,
@@ -246,18 +235,7 @@ function files(scope: Scope<Spec>): Files {
         ...galera?.['mariadbd'],
       },
     }),
-    'local.cnf': [...login('socket = /run/mysqld/mysqld.sock\n')],
-    'admin.cnf': [...login(`host = ${scope.name}.${scope.namespace}.svc\nport = 3306\n`)],
-    // The server takes one statement a line here, and runs without those it cannot read.
-    'init.sql': [
-      "CREATE USER IF NOT EXISTS 'root'@'%';\n",
-      ...account('%'),
-      ...account('localhost'),
-      "GRANT ALL PRIVILEGES ON *.* TO 'root'@'%' WITH GRANT OPTION;\n",
-      // The installation leaves root without a password for 127.0.0.1, ::1 and the host name, and nameless users.
-      "DELETE FROM mysql.global_priv WHERE User = '' OR (User = 'root' AND Host NOT IN ('localhost', '%'));\n",
-      'FLUSH PRIVILEGES;\n',
-    ],
+    ...accountFiles(scope),
     ...certificateFiles(scope),
     'upgrade.sh': [upgradeScript],
     ...(galera === undefined ? { 'start.sh': [startScript + upgradeBeside + begin] } : memberFiles),
@@ -286,4 +264,5 @@ const begin = 'exec mariadbd --defaults-file=/etc/mariadb/my.cnf --init-file=/et
 /** The server, which takes the place of the shell, waits for no child: so the kernel takes away what has ended. */
 const upgradeBeside = `trap '' CHLD
 env --default-signal=CHLD bash /etc/mariadb/upgrade.sh &
+env --default-signal=CHLD bash /etc/mariadb/root-password.sh &
 `;

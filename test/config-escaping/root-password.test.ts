@@ -1,3 +1,4 @@
+import { userInfo } from 'node:os';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { TerminalError } from '../../src/kube/errors.ts';
 import { hostile, isRefused, randomPasswords } from './hostile.ts';
@@ -12,6 +13,7 @@ import { filesOf } from './written.ts';
 const carried = hostile.filter((row) => !isRefused(row, 'sql', 'option'));
 const values = [...carried.map(({ value }) => value), ...randomPasswords];
 const worst = String.raw`'; -- "\' \" $x %(y)s # [client] \s\t` + '`';
+const localAccount = `${userInfo().username}@localhost`;
 let server: Server;
 
 beforeAll(async () => {
@@ -43,8 +45,8 @@ it('is needed: another one is denied', async () => {
 it('leaves no statement of init.sql unread, and no account besides', async () => {
   expect(server.log).not.toMatch(/\[ERROR\]|syntax/);
   const accounts = await server.query("SELECT CONCAT(User, '@', Host) FROM mysql.global_priv ORDER BY 1");
-  const ours = values.flatMap((_, index) => [`r${index}@%`, `r${index}@localhost`]);
-  expect(accounts.sort()).toEqual([...ours, 'mariadb.sys@localhost', 'root@%', 'root@localhost'].sort());
+  const ours = values.map((_, index) => `r${index}@%`);
+  expect(accounts.sort()).toEqual([...ours, 'mariadb.sys@localhost', 'root@%', localAccount].sort());
 });
 
 it('is refused where it is long: the client would take the end of it for an option of its own', async () => {
@@ -60,7 +62,7 @@ it('is another one after a restart with another Secret, over the socket and over
   for (const password of [carried.at(-1)?.value ?? '', 'Abc123', [...worst].toReversed().join('')]) {
     await server.restart(password);
     expect((await run([...server.client('local.cnf'), '-Ne', 'SELECT CURRENT_USER()'])).stdout).toBe(
-      'root@localhost\n',
+      `${localAccount}\n`,
     );
     expect(await server.query('SELECT CURRENT_USER()')).toEqual(['root@%']);
     expect((await run(['mariadb', `--defaults-file=${old}`, '-e', 'SELECT 1'])).stderr).toContain('Access denied');
@@ -68,11 +70,10 @@ it('is another one after a restart with another Secret, over the socket and over
 });
 
 /** The files of one MariaDB, with root under another name. */
-async function filesFor(index: number, value: string, place = server.place): Promise<Record<string, string>> {
-  const files = await filesOf(rootOf('mariadb', value), (text) =>
-    place(text).replaceAll("'root'", `'r${index}'`).replaceAll('user = root', `user = r${index}`),
+function filesFor(index: number, value: string, place = server.place): Promise<Record<string, string>> {
+  return filesOf(rootOf('mariadb', value), (text) =>
+    place(text.replaceAll("'root'", `'r${index}'`).replaceAll('user = root', `user = r${index}`)),
   );
-  return { ...files, 'init.sql': `CREATE USER IF NOT EXISTS 'r${index}'@'localhost';\n${files['init.sql']}` };
 }
 
 async function login(index: number, value: string): Promise<string> {

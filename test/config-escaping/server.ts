@@ -1,7 +1,7 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
+import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { certificateFor, signingKey } from '../../src/effects/certificate.ts';
@@ -35,6 +35,8 @@ export class Server {
       .replaceAll(/\/etc\/(mariadb|database)/g, join(this.folder, 'etc'))
       .replaceAll('/var/lib/mysql', join(this.folder, 'lib'))
       .replaceAll('/run/mysqld', join(this.folder, 'run'))
+      .replaceAll("'mysql'@", `'${userInfo().username}'@`)
+      .replaceAll('user = mysql', `user = ${userInfo().username}`)
       .replaceAll('0.0.0.0', '127.0.0.1')
       .replaceAll('mariadb.ns.svc', '127.0.0.1')
       .replaceAll('3306', String(this.#port));
@@ -64,6 +66,12 @@ export class Server {
     closeSync(log);
     process.once('exit', endAll);
     await this.#ready();
+  }
+
+  /** Replaces the mounted files without a restart, as the kubelet does when the Secret changes. */
+  async mount(password: string): Promise<void> {
+    const files = await filesOf(rootOf('mariadb', password), this.place);
+    for (const file of ['local.cnf', 'init.sql', 'admin.cnf']) this.write(file, files[file] ?? '');
   }
 
   /** The path of a new file among those of the containers. */

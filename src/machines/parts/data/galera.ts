@@ -11,6 +11,7 @@ import { service } from '../pods/service.ts';
 import { deployment } from '../pods/workload.ts';
 import { configFiles } from './config.ts';
 import { memberProgram } from './galera-member.ts';
+import { localUser } from './mariadb-accounts.ts';
 import { memberCount } from './member-count.ts';
 import type { Imaged } from './releases.ts';
 import { roomAt } from './room.ts';
@@ -106,7 +107,7 @@ export function servedBy(scope: Of): string {
 }
 
 /** Sections of MariaDB's configuration besides those of a single server. */
-export function galeraOptions(rootPassword: string): Ini {
+export function galeraOptions(): Ini {
   const provider = {
     'socket.ssl_cert': `${certificates}/tls.crt`,
     'socket.ssl_key': `${certificates}/tls.key`,
@@ -127,7 +128,7 @@ export function galeraOptions(rootPassword: string): Ini {
       wsrep_cluster_name: 'openstack',
       wsrep_provider_options: [`"${options.join(';')}"`],
       wsrep_sst_method: 'mariabackup',
-      wsrep_sst_auth: ['"root:', { secret: rootPassword, key: 'password', as: 'option' }, '"'],
+      wsrep_sst_auth: `${localUser}:`,
     },
     // 4: with a certificate that both sides have; 3 asks for the address in it besides.
     sst: {
@@ -143,7 +144,12 @@ export const memberFiles: Files = { 'member.py': [memberProgram] };
 
 const program = ['python3', '/etc/mariadb/member.py'];
 /** Each member brings tables of the server's own to its version by itself. */
-const beside = ['bash', '-c', '(bash /etc/mariadb/upgrade.sh &); exec "$@"', 'bash'];
+const beside = [
+  'bash',
+  '-c',
+  '(bash /etc/mariadb/upgrade.sh & bash /etc/mariadb/root-password.sh &); exec "$@"',
+  'bash',
+];
 
 /** The Pod of a member, besides what every server has. */
 export function member(scope: Of): Pick<Program, 'command' | 'env' | 'ports' | 'startup' | 'readiness' | 'liveness'> {

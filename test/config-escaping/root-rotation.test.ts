@@ -1,0 +1,50 @@
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { run } from './program.ts';
+import { rootOf, Server } from './server.ts';
+import { filesOf } from './written.ts';
+
+const [oldPassword, newPassword] = ['old-password', String.raw`new '"\ password`];
+let server: Server;
+
+beforeEach(async () => {
+  server = await Server.start(oldPassword);
+});
+afterEach(() => server.stop());
+
+/** Whether a Job that mounted `admin.cnf` with this password can log in. */
+async function acceptsRoot(password: string): Promise<boolean> {
+  server.write('job.cnf', (await filesOf(rootOf('mariadb', password), server.place))['admin.cnf'] ?? '');
+  return (await run([...server.client('job.cnf'), '-e', 'SELECT 1'])).code === 0;
+}
+
+async function localSql(statements: string): Promise<string> {
+  const { code, stdout, stderr } = await run([...server.client('local.cnf'), '-Ne', statements]);
+  expect(code, stderr).toBe(0);
+  return stdout;
+}
+
+async function expectOnlyNewPassword(): Promise<void> {
+  await expect.poll(() => acceptsRoot(newPassword), { timeout: 60_000, interval: 500 }).toBe(true);
+  expect(await acceptsRoot(oldPassword)).toBe(false);
+  expect(server.log).not.toContain(newPassword);
+}
+
+it('does not lock out probes, backups or Jobs when the Secret changes and the server is not restarted', async () => {
+  await server.mount(newPassword);
+  await localSql('SELECT 1');
+  await expectOnlyNewPassword();
+});
+
+it('does not return to the old root password when the accounts of an older dump are restored', async () => {
+  await localSql('CREATE DATABASE dump; CREATE TABLE dump.accounts AS SELECT * FROM mysql.global_priv');
+  await server.restart(newPassword);
+  await localSql('REPLACE INTO mysql.global_priv SELECT * FROM dump.accounts; FLUSH PRIVILEGES');
+  await localSql('SELECT 1');
+  await expectOnlyNewPassword();
+});
+
+it('rejects the local account over the network', async () => {
+  const overTcp = [...server.client('admin.cnf').slice(0, 2), '--password=', '-e', 'SELECT 1'];
+  const [user = ''] = (await localSql('SELECT CURRENT_USER()')).split('@');
+  expect((await run([...overTcp, `--user=${user}`])).stderr).toMatch(/^ERROR (1045|1698) /m);
+});
