@@ -2,30 +2,35 @@ import type { Due } from '../machines/engine/child.ts';
 import { apply } from './apply.ts';
 import { create } from './create.ts';
 import { generate } from './generate.ts';
-import type { Hands } from './ports.ts';
+import type { EffectResult, Hands } from './ports.ts';
 import { reclaim } from './reclaim.ts';
 import { remove } from './remove.ts';
 import { rotate } from './rotate.ts';
 
-/** Does one thing that is due. Safe to repeat; throws an ApiError, or a TerminalError where a person is needed. */
-export function act(due: Due, hands: Hands): Promise<void> {
+/**
+ * Executes one action. It is idempotent. Throws an ApiError, or a TerminalError if manual intervention is required.
+ * Resolves to `'skipped'` if the action was based on a stale cache and was not needed.
+ */
+export function act(due: Due, hands: Hands): Promise<EffectResult> {
   switch (due.verb) {
     case 'create':
       return create(due, hands);
     case 'apply':
-      return apply(due, hands);
+      return apply(due, hands).then(done);
     case 'generate':
       return generate(due, hands);
     case 'reclaim':
-      return reclaim(due, hands);
+      return reclaim(due, hands).then(done);
     case 'rotate':
       return rotate(due, hands);
     case 'delete':
       return remove(due, hands);
     case 'patch':
-      return patch(due, hands);
+      return patch(due, hands).then(done);
   }
 }
+
+const done = (): EffectResult => 'done';
 
 async function patch(due: Extract<Due, { verb: 'patch' }>, { client, remember, signal }: Hands): Promise<void> {
   remember(due.type, await client.mergePatch(due.type, due.ref, due.patch, { signal }));

@@ -2,23 +2,25 @@ import { ApiError, isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import type { Due, Generators } from '../machines/engine/child.ts';
 import { fresh, othersFor, type Others } from './material.ts';
-import type { Hands } from './ports.ts';
+import type { EffectResult, Hands } from './ports.ts';
 import { takeBack } from './reclaim.ts';
 
 /**
  * Creates a Secret with fresh random data. Never replaces: where the name is taken, the one that is there stays, and is
  * ours or a stranger's. Before something that was there once is made anew, the API itself is asked whether it is gone.
  */
-export async function generate(due: Extract<Due, { verb: 'generate' }>, hands: Hands): Promise<void> {
+export async function generate(due: Extract<Due, { verb: 'generate' }>, hands: Hands): Promise<EffectResult> {
   const { client, remember, signal } = hands;
-  if (due.again && (await takeBack(Builtin.Secret, due.object, hands))) return;
+  if (due.again && (await takeBack(Builtin.Secret, due.object, hands))) return 'skipped';
   const others = await othersOf(due.keys, due.object.metadata.namespace, hands);
   const object = { ...due.object, type: 'Opaque', data: fresh(due.keys, hands.random, others) };
   try {
     remember(Builtin.Secret, await client.create(Builtin.Secret, object, { signal }));
+    return 'done';
   } catch (error) {
     if (!isApiError(error, 'AlreadyExists', 'Conflict') || !(await takeBack(Builtin.Secret, due.object, hands)))
       throw error;
+    return 'skipped';
   }
 }
 

@@ -15,3 +15,6 @@ export interface Hands {
   /** Whether the resource that is worked for is still as it was seen. Reads it. */
   readonly isCurrent?: () => Promise<boolean>;
 }
+
+/** `skipped`: the object was already created, deleted or rotated, so no Event may report that action. */
+export type EffectResult = 'done' | 'skipped';

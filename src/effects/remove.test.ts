@@ -35,7 +35,7 @@ describe('remove', () => {
   });
 
   it('is content where it is gone already', async () => {
-    await expect(remove(due('any'), testHands())).resolves.toBeUndefined();
+    await expect(remove(due('any'), testHands())).resolves.toBe('skipped');
   });
 
   it('waits for dependents where that is asked for', async () => {

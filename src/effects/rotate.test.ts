@@ -16,8 +16,11 @@ async function withKeys() {
   );
   const read = () => hands.api.get(Builtin.Secret, ref('k'));
   const { uid = '' } = read().metadata;
-  const turn = (more: { at?: string; nonce?: string; uid?: string } = {}) =>
-    rotate({ verb: 'rotate', type: Builtin.Secret, ref: ref('k'), uid, keys, at, why: 'test', ...more }, hands);
+  const turn = (more: { at?: string; previous?: string; nonce?: string; uid?: string } = {}) =>
+    rotate(
+      { verb: 'rotate', type: Builtin.Secret, ref: ref('k'), uid, keys, at, previous: undefined, why: 'test', ...more },
+      hands,
+    );
   return { hands, read, turn };
 }
 
@@ -37,7 +40,7 @@ describe('rotate', () => {
   it('takes the oldest away', async () => {
     const { read, turn } = await withKeys();
     await turn();
-    await turn({ at: '2026-01-03T00:00:00.000Z' });
+    await turn({ at: '2026-01-03T00:00:00.000Z', previous: at });
     expect(Object.keys(read()['data'] as object).sort()).toEqual(['0', '2', '3']);
   });
 
@@ -45,8 +48,8 @@ describe('rotate', () => {
     const { read, turn } = await withKeys();
     await turn();
     const once = read();
-    await turn();
-    await turn({ at: '2026-01-01T12:00:00.000Z' });
+    expect(await turn()).toBe('skipped');
+    expect(await turn({ at: '2026-01-03T00:00:00.000Z' })).toBe('skipped');
     expect(read()).toEqual(once);
   });
 
@@ -72,6 +75,7 @@ describe('rotate', () => {
       uid: stale.metadata.uid ?? '',
       keys,
       at: '2026-01-02T00:00:00.001Z',
+      previous: undefined,
       why: '',
     } as const;
     const before = read();

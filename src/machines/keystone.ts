@@ -155,7 +155,6 @@ export const keystone = defineKind(
           generated<Spec>({
             id: 'fernet-keys',
             keys: (cr) => ({ '0': { make: 'fernet', keep: keysToKeep(cr) } }),
-            irreplaceable: databaseMade,
             rotate: { as: 'fernet-keys', everyHours: (cr) => cr.fernetKeyRotationInterval },
           }),
           generated<Spec>({

@@ -168,12 +168,12 @@ export function driftScenarios(
       const after = await it.jobs();
       expect(after['keystone-db-sync']).toBe(jobs['keystone-db-sync']);
       expect(after['keystone-bootstrap']).toBe(jobs['keystone-bootstrap']);
-      const keys = await it.need('Secret', 'keystone-fernet-keys');
-      await it.delete('Secret', 'keystone-fernet-keys');
-      await it.says('Keystone', 'keystone', 'Stalled', 'True', 'SecretLost', 'keystone-fernet-keys');
-      expect(await it.get('Secret', 'keystone-fernet-keys')).toBeUndefined();
+      const keys = await it.need('Secret', 'keystone-credential-keys');
+      await it.delete('Secret', 'keystone-credential-keys');
+      await it.says('Keystone', 'keystone', 'Stalled', 'True', 'SecretLost', 'keystone-credential-keys');
+      expect(await it.get('Secret', 'keystone-credential-keys')).toBeUndefined();
       const { labels, annotations } = keys.metadata;
-      await it.create('Secret', 'keystone-fernet-keys', { metadata: { labels, annotations }, data: keys['data'] });
+      await it.create('Secret', 'keystone-credential-keys', { metadata: { labels, annotations }, data: keys['data'] });
       await it.ready('Keystone', 'keystone');
     });
 

@@ -33,7 +33,7 @@ export interface Child<Spec> {
   /** It has root on nodes. */
   readonly isPrivileged?: boolean;
   /** What to write in the annotation `rotate` to have its data made anew. */
-  readonly rotates?: string;
+  readonly rotates?: string | readonly string[];
   /** Objects of other owners that it reads; each is watched by name. */
   readonly foreign?: (scope: Scope<Spec>) => readonly Foreign[];
 }
@@ -162,6 +162,8 @@ export type Due =
       readonly uid: string;
       readonly keys: Generators;
       readonly at: string;
+      /** The observed `rotated-at` annotation. If it has changed, the rotation has already happened. */
+      readonly previous: string | undefined;
       /** The nonce that asked for it. */
       readonly nonce?: string;
       readonly why: string;

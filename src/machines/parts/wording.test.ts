@@ -49,7 +49,8 @@ describe('Secret', () => {
   snapshotMessages({
     'changed value': () => {
       const record = { digests: { 'pw/password': digest('v0') } };
-      return look(generated({ id: 'pw', keys }), { objects: [secret('a-pw')], record }).notes?.[0]?.message;
+      const edited = { ...secret('a-pw'), rewritten: '2026-01-01T00:00:00Z' };
+      return look(generated({ id: 'pw', keys }), { objects: [edited], record }).notes?.[0]?.message;
     },
     'lost and irreplaceable': () => look(generated({ id: 'pw', keys, irreplaceable: () => '<evidence>' })).message,
     'scheduled rotation': () => {

@@ -114,7 +114,8 @@ function readable(object: KubeObject): KubeObject {
   return { apiVersion, kind, metadata, unreadBytes } satisfies UnreadView;
 }
 
-function rewrittenAt({ metadata: { managedFields = [] } }: KubeObject): string | undefined {
+/** Returns when a client other than the operator last wrote the data of a Secret, according to its managed fields. */
+export function rewrittenAt({ metadata: { managedFields = [] } }: KubeObject): string | undefined {
   return (managedFields as { manager?: string; time?: string; fieldsV1?: object }[])
     .filter(({ manager, fieldsV1 = {} }) => manager !== FIELD_MANAGER && 'f:data' in fieldsV1)
     .map(({ time = '' }) => time)

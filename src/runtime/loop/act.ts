@@ -44,7 +44,9 @@ export async function actOn(
   for (const error of errors) if (error instanceof NameConflict) context.caches.noteStranger(key, error.object);
   work.forEach(({ note, once }, index) => {
     if (once !== undefined) run.acted.add(once);
-    if (note !== undefined && !isRefused(index)) context.recorder.record(cr, note, 'Reconcile');
+    const result = results[index];
+    const isDone = result?.status === 'fulfilled' && result.value !== 'skipped';
+    if (note !== undefined && isDone) context.recorder.record(cr, note, 'Reconcile');
   });
   // It was let go, and is gone: no status follows that would tell.
   if (decision.effects.some((effect) => effect.verb === 'release') && run.broken === undefined) {

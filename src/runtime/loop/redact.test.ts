@@ -42,6 +42,43 @@ function withSecrets(all: Record<string, Record<string, string>>) {
   return { redactor: new Redactor(counting as KubeClient, new VirtualClock(), isAllowed), reads: () => reads };
 }
 
+describe('a log that may contain a replaced Secret value', () => {
+  const timeAt = (minute: number): string => new Date(Date.UTC(2026, 0, 1, 0, minute)).toISOString();
+  const changes = {
+    rotated: { annotations: { 'openstack.k8s.io/rotated-at': timeAt(10) } },
+    regenerated: { creationTimestamp: timeAt(10) },
+    'edited by a user': { managedFields: [{ manager: 'kubectl', time: timeAt(10), fieldsV1: { 'f:data': {} } }] },
+  };
+
+  /** Returns the quoted log of a Pod. Times are minutes, and the Secret changes at minute 10. */
+  async function quote(change: object, message: string, podCreated: number, started: number): Promise<string> {
+    const live = { metadata: { creationTimestamp: timeAt(0), ...change }, data: { a: base64('new-value') } };
+    const client = { get: () => Promise.resolve(live) } as unknown as KubeClient;
+    const state = { terminated: { exitCode: 1, message, startedAt: timeAt(started) } };
+    const { metadata, ...rest } = object(Builtin.Pod, 'p');
+    const status = { containerStatuses: [{ name: 'c', image, state }] };
+    const failed = { ...rest, metadata: { ...metadata, creationTimestamp: timeAt(podCreated) }, status };
+    const [clean] = await new Redactor(client, new VirtualClock(), isAllowed).clean([failed], of('own'), signal);
+    return saidBy(clean);
+  }
+
+  it.each(Object.entries(changes))('does not reach the status after the Secret was %s', async (_, change) => {
+    // The second container starts after the change, but before the kubelet has updated its volume.
+    for (const started of [9, 11]) {
+      const text = await quote(change, 'denied: replaced-password', 1, started);
+      expect(text).not.toContain('replaced-password');
+      expect(text).toContain('Secret/own');
+    }
+  });
+
+  it.each([
+    { run: 'a new Pod', podCreated: 10, started: 10 },
+    { run: 'a later container of an old Pod', podCreated: 1, started: 12 },
+  ])('does not hide the log of $run', async ({ podCreated, started }) => {
+    expect(await quote(changes.rotated, 'denied: new-value', podCreated, started)).toBe('denied: ***');
+  });
+});
+
 describe('the Redactor', () => {
   it('replaces the values of every Secret that its resource has or uses', async () => {
     const { redactor } = withSecrets({ own: { a: base64('first-secret') }, used: { b: base64('other-secret') } });

@@ -2,9 +2,10 @@ import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { sleep, type Clock } from '../../kube/ports.ts';
-import { Label } from '../../machines/engine/annotations.ts';
+import { Annotation, Label } from '../../machines/engine/annotations.ts';
 import { isAnswer } from '../../machines/engine/answers.ts';
 import { troubleIn } from '../../machines/parts/pods/pods.ts';
+import { rewrittenAt } from '../caches/slim.ts';
 import { partsOf, withoutSecrets } from './secret-text.ts';
 
 /** The longest end of a log that a status may quote: what it says besides has room beside it, or the last words were cut. */
@@ -39,12 +40,15 @@ export interface Speaker {
  * and the credentials of every URL replaced. Of an image that is not allowed nothing is told: who chose it may have it say
  * what it read. Only what a status would quote is cleaned, and nothing else is told. Secrets are read from the API for the
  * purpose and forgotten at once; what was cleaned is remembered, so a failure costs its reads once.
+ *
+ * The operator does not keep replaced values, so it cannot search for them. It withholds the log of a container that may
+ * have read one (ADR 33).
  */
 export class Redactor {
   readonly #client: KubeClient;
   readonly #clock: Clock;
   readonly #isAllowed: (image: string) => boolean;
-  readonly #cleaned = new Map<string, string>();
+  readonly #cleaned = new Map<string, { readonly text: string; readonly changes: readonly SecretChange[] }>();
 
   constructor(client: KubeClient, clock: Clock, isAllowed: (image: string) => boolean) {
     this.#client = client;
@@ -56,29 +60,41 @@ export class Redactor {
   async clean(pods: readonly KubeObject[], speaker: Speaker, signal: AbortSignal): Promise<readonly KubeObject[]> {
     const isTold = (image: string | undefined): boolean => image === undefined || this.#isAllowed(image);
     const keyOf = (message: string): string => `${speaker.key}\n${message.slice(-looked)}`;
-    const told = new Map(quotedOf(pods).flatMap(({ message, image }) => (isTold(image) ? [[message, '']] : [])));
-    const news = [...told.keys()].filter((message) => !this.#cleaned.has(keyOf(message)));
-    for (const message of told.keys()) told.set(message, this.#cleaned.get(keyOf(message)) ?? '');
-    const values = news.length === 0 ? [] : await this.#valuesOf(speaker, signal);
+    const quoted = quotedOf(pods).filter(({ image }) => isTold(image));
+    const told = new Map(quoted.map(({ message }) => [message, this.#cleaned.get(keyOf(message))]));
+    const news = [...told.keys()].filter((message) => told.get(message) === undefined);
+    const secrets = news.length === 0 ? undefined : await this.#valuesOf(speaker, signal);
     for (const message of news) {
-      const text = values === undefined ? tooMuch : endOf(withoutSecrets(message.slice(-looked), values));
-      told.set(message, text);
+      const text = secrets === undefined ? tooMuch : endOf(withoutSecrets(message.slice(-looked), secrets.values));
+      const cleaned = { text, changes: secrets?.changes ?? [] };
+      told.set(message, cleaned);
       if (this.#cleaned.size > 1000) this.#cleaned.clear();
-      this.#cleaned.set(keyOf(message), text);
+      this.#cleaned.set(keyOf(message), cleaned);
       // Of many components each may have something to say, and others have their turn between.
       if (news.length > 1) await sleep(this.#clock, 0, signal);
     }
-    const clean = (text: string, image?: string): string => (isTold(image) ? (told.get(text) ?? '') : silence);
+    const clean = (message: string, image?: string): string => {
+      if (!isTold(image)) return silence;
+      const { text = '', changes = [] } = told.get(message) ?? {};
+      // If any run that could not know the old value printed this text, the text does not contain it.
+      const runs = quoted.filter((words) => words.message === message);
+      const change = changes.find(({ at }) => runs.every((run) => mayKnowValueBefore(at, run)));
+      return change === undefined
+        ? text
+        : `the log is omitted because it may contain a replaced value of Secret/${change.name}; see kubectl logs`;
+    };
     return pods.map((pod) => (saidIn(pod).length === 0 ? pod : replaceMessages(pod, clean)));
   }
 
   /** Undefined: there is more than can be looked for without keeping all others waiting. */
-  async #valuesOf({ secrets, namespace }: Speaker, signal: AbortSignal): Promise<readonly string[] | undefined> {
+  async #valuesOf({ secrets, namespace }: Speaker, signal: AbortSignal): Promise<SecretValues | undefined> {
     const values: string[] = [];
+    const changes: SecretChange[] = [];
     let [text, parts] = [0, 0];
     for (const name of secrets()) {
       try {
         const secret = await this.#client.get(Builtin.Secret, { namespace, name }, { signal });
+        changes.push({ name, at: changedAt(secret) });
         const data = Object.values((secret['data'] ?? {}) as Record<string, string>).slice(0, mostValues);
         for (const encoded of data.filter(({ length }) => length <= longestValue)) {
           const value = Buffer.from(encoded, 'base64').toString('utf8');
@@ -91,8 +107,35 @@ export class Redactor {
         if (!isApiError(error, 'NotFound')) throw error;
       }
     }
-    return values;
+    return { values, changes };
   }
+}
+
+interface SecretValues {
+  readonly values: readonly string[];
+  readonly changes: readonly SecretChange[];
+}
+
+interface SecretChange {
+  readonly name: string;
+  /** When the Secret received its current values, in milliseconds since the epoch. */
+  readonly at: number;
+}
+
+/** The latest of creation, rotation and an edit by another client. */
+function changedAt(secret: KubeObject): number {
+  const { creationTimestamp, annotations } = secret.metadata;
+  const times = [creationTimestamp, annotations?.[Annotation.rotatedAt], rewrittenAt(secret)];
+  // Kubernetes timestamps have a resolution of one second.
+  return Math.floor(Math.max(...times.map((time) => Date.parse(time ?? '') || 0)) / 1000) * 1000;
+}
+
+/** Upper estimate of the time that the kubelet needs to update a Secret volume. Its default sync period is one minute. */
+const VOLUME_UPDATE_MS = 120_000;
+
+/** Whether a container may have read a Secret value that was replaced at `time`. Messages of the kubelet have no image. */
+function mayKnowValueBefore(time: number, { image, podCreatedAt = '', startedAt = '' }: Words): boolean {
+  return image !== undefined && Date.parse(podCreatedAt) < time && !(Date.parse(startedAt) >= time + VOLUME_UPDATE_MS);
 }
 
 const silence = 'its log is not told, as its image is not allowed (--allowed-images); see kubectl logs';
@@ -106,13 +149,16 @@ function quotedOf(pods: readonly KubeObject[]): Words[] {
     const pod = group.find(({ metadata }) => metadata.name === trouble?.by.name);
     return trouble === undefined || pod === undefined
       ? []
-      : saidIn(pod).filter(({ message }) => message.trim() !== '' && trouble.quotes?.includes(message) === true);
+      : saidIn(pod)
+          .filter(({ message }) => message.trim() !== '' && trouble.quotes?.includes(message) === true)
+          .map((words) => ({ ...words, podCreatedAt: pod.metadata.creationTimestamp }));
   });
 }
 
 interface Said {
   message?: string;
   exitCode?: number;
+  startedAt?: string;
 }
 
 interface State {
@@ -134,6 +180,8 @@ interface PodStatus {
 interface Words {
   readonly message: string;
   readonly image?: string;
+  readonly startedAt?: string | undefined;
+  readonly podCreatedAt?: string | undefined;
 }
 
 /** What was said, and by what image; a kubelet speaks for itself. */
@@ -147,7 +195,9 @@ function saidIn(pod: KubeObject): Words[] {
 }
 
 function messageOf(said: Said | undefined, image?: string): Words[] {
-  return said?.message === undefined ? [] : [{ message: said.message, ...(image === undefined ? {} : { image }) }];
+  return said?.message === undefined
+    ? []
+    : [{ message: said.message, startedAt: said.startedAt, ...(image === undefined ? {} : { image }) }];
 }
 
 /** A Job said it as it ended well: it is no log. */

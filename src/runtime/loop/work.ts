@@ -1,9 +1,9 @@
 import { act } from '../../effects/act.ts';
 import { hold, isHeld, release } from '../../effects/finalizer.ts';
 import { keepLedger } from '../../effects/ledger.ts';
-import type { Hands } from '../../effects/ports.ts';
+import type { EffectResult, Hands } from '../../effects/ports.ts';
 import { Builtin, refOf, type KubeObject } from '../../kube/object.ts';
-import type { Due } from '../../machines/engine/child.ts';
+import type { Due, Note } from '../../machines/engine/child.ts';
 import type { Kind } from '../../machines/engine/kind.ts';
 import { isWorthKeeping, ledgerText, type Lesson } from '../../machines/engine/ledger.ts';
 import type { Effect } from '../../machines/engine/machine/machine.ts';
@@ -16,8 +16,8 @@ import { recordOf } from './world.ts';
 /** One thing that is to be done now. */
 export interface Work {
   readonly effect: Effect;
-  readonly begin: (hands: Hands) => Promise<void>;
-  readonly note?: { readonly type: 'Normal'; readonly reason: string; readonly message: string };
+  readonly begin: (hands: Hands) => Promise<EffectResult | void>;
+  readonly note?: Note;
   /** Done for another spec than the present one it does harm: the resource is read once more before it. */
   readonly isGrave: boolean;
   /** What is not to be asked for twice in one reconcile: a deletion that the cache does not show yet, a search. */
@@ -115,6 +115,10 @@ function noteFor(due: Due): Work['note'] {
   if (due.verb === 'create' && due.again === true) {
     const message = `${due.type.kind}/${due.object.metadata.name}: it was gone, and is made again`;
     return { type: 'Normal', reason: 'Repaired', message };
+  }
+  if (due.verb === 'generate' && due.again) {
+    const message = `Secret/${due.object.metadata.name} was deleted and has been regenerated with new values`;
+    return { type: 'Warning', reason: 'SecretRegenerated', message };
   }
   if (due.verb === 'create' || due.verb === 'generate' || due.verb === 'reclaim') return undefined;
   const name = 'ref' in due ? due.ref.name : due.object.metadata.name;

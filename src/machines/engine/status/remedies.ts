@@ -234,7 +234,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   },
   SecretLost: {
     about:
-      'A key or password that opens existing data is gone: restore the Secret from a backup. Without one, it may be made by hand, with the keys that the sentence names, and adopted: a password with any value, which is set once more; a token key (Fernet) as `openssl rand -base64 32 | tr -- +/ -_` prints it. What was encrypted with a key of Barbican, or a credential key of Keystone, is lost with it.',
+      'A key or password that opens existing data is gone: restore the Secret from a backup. Without one, it may be made by hand, with the keys that the sentence names, and adopted: a password with any value, which is set once more; a credential key (Fernet) as `openssl rand -base64 32 | tr -- +/ -_` prints it. What was encrypted with a key of Barbican, or a credential key of Keystone, is lost with it.',
     commands: ['kubectl -n $NS get secrets', 'kubectl openstack adopt -n $NS $RESOURCE'],
   },
   KeyReplaced: {

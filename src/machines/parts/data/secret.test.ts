@@ -66,7 +66,8 @@ describe('a generated Secret', () => {
     { what: 'the same value', live: { password: digest('v1') }, noted: [] },
     { what: 'a digest of another key', live: { password: otherDigest('v2') }, noted: [] },
   ])('with $what than recorded leads to $noted.length warnings', ({ live: digests, noted }) => {
-    const found = plain.look(scope({ objects: [made({}, digests)], record: known }));
+    const edited = { ...made({}, digests), rewritten: at(now) };
+    const found = plain.look(scope({ objects: [edited], record: known }));
     expect(found.notes ?? []).toMatchObject(noted);
     expect(found.is).toBe('ready');
   });

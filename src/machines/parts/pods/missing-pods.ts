@@ -16,7 +16,8 @@ const askAgainMs = 60_000;
 export function askedAgain(type: ResourceType, live: KubeObject, now: number): Pick<Finding, 'due' | 'wakeAt'> {
   const { annotations = {}, creationTimestamp = '' } = live.metadata;
   const last = Date.parse(annotations[Annotation.askedAgain] ?? creationTimestamp);
-  if (now - last < askAgainMs) return { wakeAt: last + askAgainMs };
+  // A timestamp in the future must not postpone the retry. The patch overwrites it.
+  if (last <= now && now - last < askAgainMs) return { wakeAt: last + askAgainMs };
   const patch = { metadata: { annotations: { [Annotation.askedAgain]: new Date(now).toISOString() } } };
   return { due: { verb: 'patch', type, ref: refOf(live), patch, why: 'it is to ask again for the Pod that it lacks' } };
 }
