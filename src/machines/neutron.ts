@@ -28,12 +28,12 @@ import {
 } from './parts/openstack/messaging.ts';
 import { metadataSecretOf } from './parts/openstack/metadata.ts';
 import { cacheSection, commonSections, databaseSection, osloConfig } from './parts/openstack/oslo.ts';
-import { networkOf, ovnFiles, ovnPaths, ovnSection } from './parts/openstack/ovn-client.ts';
+import { networkOf, ovnFiles, ovnLiveness, ovnPaths, ovnSection } from './parts/openstack/ovn-client.ts';
 import { acceptedNetworks, networksJob } from './parts/openstack/ovn-sync.ts';
 import { catalogStep, cleanUpFor, databaseStep, onSchema, schemaStep } from './parts/openstack/steps.ts';
 import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { budget } from './parts/pods/budget.ts';
-import { directPod, siblingImage, siblingRules, type Mount } from './parts/pods/pod-spec.ts';
+import { directPod, siblingImage, siblingRules, type Mount, type Program } from './parts/pods/pod-spec.ts';
 import { bin, configMounts, connectedProbes } from './parts/pods/program.ts';
 import { service } from './parts/pods/service.ts';
 import { uwsgiFiles, uwsgiProgram } from './parts/pods/uwsgi.ts';
@@ -198,6 +198,7 @@ export const neutron = defineKind(
                   image: image(scope),
                   user,
                   ...server,
+                  ...ovnLiveness(networkOf(scope), ['nb', 'sb'], server.liveness),
                   env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },
                   mounts: [...mounts(scope), ...server.mounts],
                   requests: { ...server.requests, memory: '256Mi' },
@@ -206,8 +207,10 @@ export const neutron = defineKind(
               },
             }),
             // Either would do its work twice if there were two of it.
-            worker('periodic-workers', 'neutron-periodic-workers', 3306),
-            worker('ovn-maintenance-worker', 'neutron-ovn-maintenance-worker', 6641, 6642),
+            worker('periodic-workers', 'neutron-periodic-workers', [3306]),
+            worker('ovn-maintenance-worker', 'neutron-ovn-maintenance-worker', [6641, 6642], (scope) =>
+              ovnLiveness(networkOf(scope), ['nb', 'sb']),
+            ),
           ]),
         ),
       },
@@ -234,7 +237,12 @@ function mounts(scope: Scope<Spec>): Mount[] {
   return configMounts(scope, { [conf]: 'neutron.conf', [ml2]: 'ml2_conf.ini', ...ovnPaths(networkOf(scope)) });
 }
 
-function worker(id: string, program: string, ...ports: readonly number[]) {
+function worker(
+  id: string,
+  program: string,
+  ports: readonly number[],
+  probes?: (scope: Scope<Spec>) => Pick<Program, 'liveness'>,
+) {
   return deployment<Spec>({
     id,
     replicas: (cr) => Math.min(cr.replicas, 1),
@@ -250,6 +258,7 @@ function worker(id: string, program: string, ...ports: readonly number[]) {
         mounts: mounts(scope),
         requests: { memory: '256Mi' },
         ...connectedProbes(...ports),
+        ...probes?.(scope),
         placement: scope.cr.spec,
       }),
   });

@@ -6,6 +6,7 @@ import { childName, type Scope } from './engine/scope.ts';
 import type { Unknown } from './parts/applied.ts';
 import { copiesOf } from './parts/data/copies.ts';
 import { leaving, ovnCredentials, raftMember, raftMounts, raftParts, shown, type Database } from './parts/data/raft.ts';
+import { northdLivenessCommand } from './parts/data/stale-clients.ts';
 import { transportSecret } from './parts/data/transport.ts';
 import { volumeOf } from './parts/data/volume.ts';
 import { counted } from './parts/nodes/counted.ts';
@@ -204,9 +205,9 @@ export const ovnNetwork = defineKind(
                 },
                 readiness: { exec: { command: northdIsWell }, periodSeconds: 10, timeoutSeconds: 5 },
                 liveness: {
-                  exec: { command: ['ovn-appctl', '-t', '/run/ovn/ovn-northd.ctl', 'version'] },
-                  periodSeconds: 30,
-                  failureThreshold: 3,
+                  exec: { command: northdLivenessCommand('/run/ovn/ovn-northd.ctl') },
+                  periodSeconds: 15,
+                  failureThreshold: 6,
                   timeoutSeconds: 10,
                 },
                 requests: little,

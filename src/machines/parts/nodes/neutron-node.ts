@@ -7,7 +7,7 @@ import { sourceOf } from '../data/config.ts';
 import { authorityPath, authorityPaths } from '../data/encryption.ts';
 import { isCalledByTLS } from '../tls/api-tls.ts';
 import { metadataSecretOf } from '../openstack/metadata.ts';
-import { networkOf, ovnPaths, ovnSection } from '../openstack/ovn-client.ts';
+import { networkOf, ovnLiveness, ovnPaths, ovnSection } from '../openstack/ovn-client.ts';
 import { kollaFiles, kollaPod, type KollaProgram } from '../pods/kolla-pod.ts';
 import type { Secured } from '../spec.ts';
 import type { Imaged } from '../data/releases.ts';
@@ -108,6 +108,7 @@ function agentImage<Spec extends NeutronSpec>(scope: Scope<Spec>): string {
 }
 
 function agent<Spec extends NeutronSpec>(scope: Scope<Spec>): KollaProgram {
+  const { liveness } = ovnLiveness(networkOf(scope), ['sb']);
   return {
     name: 'neutron-ovn-metadata-agent',
     image: agentImage(scope),
@@ -129,5 +130,7 @@ function agent<Spec extends NeutronSpec>(scope: Scope<Spec>): KollaProgram {
       periodSeconds: 5,
       timeoutSeconds: 5,
     },
+    // The agent has no startup probe, and it connects only after it has loaded.
+    ...(liveness === undefined ? {} : { liveness: { ...liveness, initialDelaySeconds: 120 } }),
   };
 }

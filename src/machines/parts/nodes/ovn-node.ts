@@ -3,6 +3,7 @@ import type { Scope } from '../../engine/scope.ts';
 import type { Unknown } from '../applied.ts';
 import { configFiles, sourceOf } from '../data/config.ts';
 import { shown } from '../data/raft.ts';
+import { controllerLivenessCommand } from '../data/stale-clients.ts';
 import { transportOf } from '../data/transport.ts';
 import { kollaFiles, kollaPod, type KollaProgram, type NodeMount } from '../pods/kolla-pod.ts';
 import type { Imaged } from '../data/releases.ts';
@@ -213,6 +214,7 @@ function credentialFiles<Spec>(scope: Scope<Spec>): Files {
 
 function controller(image: string): KollaProgram {
   const at = '/etc/ovn';
+  const addresses = `$(ovs-vsctl --db=${openVSwitchDB.socket} --timeout=3 get Open_vSwitch . external_ids:ovn-remote | tr -d '"')`;
   return {
     name: 'ovn-controller',
     image,
@@ -227,7 +229,10 @@ function controller(image: string): KollaProgram {
     env: { OVN_RUNDIR: '/run/ovn' },
     mounts: [openVSwitchRun, { at: '/run/ovn', empty: true }],
     readiness: probe(['sh', '-c', 'ovn-appctl -t ovn-controller connection-status | grep -qx connected'], 5),
-    liveness: alive(['ovn-appctl', '-t', 'ovn-controller', 'version']),
+    liveness: {
+      ...alive(controllerLivenessCommand({ database: 'sb', addresses, tlsOptions: shown(at) })),
+      timeoutSeconds: 10,
+    },
   };
 }
 

@@ -1,7 +1,10 @@
+import type { V1Probe } from '@kubernetes/client-node';
 import type { KubeObject } from '../../../kube/object.ts';
 import type { Files } from '../../engine/child.ts';
 import type { Scope } from '../../engine/scope.ts';
 import type { Ini } from '../../engine/text.ts';
+import { shown as tlsOptionsIn } from '../data/raft.ts';
+import { staleClientProbe } from '../data/stale-clients.ts';
 import { transportOf } from '../data/transport.ts';
 
 /** What a client of OVN's databases reads of their OVNNetwork. */
@@ -14,7 +17,8 @@ export interface Network {
 /** The options of Neutron that name them, and their keys in the Secret that all who may speak to these databases have. */
 const credentials = { private_key: 'tls.key', certificate: 'tls.crt', ca_cert: 'ca.crt' } as const;
 
-const path = (key: string): string => `/etc/openstack/ovn/${key}`;
+const directory = '/etc/openstack/ovn';
+const path = (key: string): string => `${directory}/${key}`;
 const file = (key: string): string => `ovn-${key}`;
 
 /** The OVNNetwork that Neutron uses. */
@@ -41,6 +45,22 @@ export function ovnSection(network: Network, ...databases: readonly ('nb' | 'sb'
     ...shown.map(([option, key]) => [`ovn_${database}_${option}`, path(key)]),
   ]);
   return Object.fromEntries(options) as Ini[string];
+}
+
+/**
+ * Returns the liveness probe that restarts a Neutron process after one of its databases was rebuilt, combined with
+ * `httpProbe`. Returns nothing for standalone databases, which have one address and no log index.
+ */
+export function ovnLiveness(
+  network: Network,
+  databases: readonly ('nb' | 'sb')[],
+  httpProbe?: V1Probe,
+): { readonly liveness?: V1Probe } {
+  const { northboundDBAddresses: nb = '', southboundDBAddresses: sb = '' } = network;
+  if (!sb.includes(',')) return {};
+  const tlsOptions = tlsOptionsIn(directory);
+  const remotes = databases.map((database) => ({ database, addresses: { nb, sb }[database], tlsOptions }));
+  return { liveness: staleClientProbe(remotes, httpProbe) };
 }
 
 /** Path → key of the Secret `-config`, of what those options name. */
