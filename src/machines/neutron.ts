@@ -36,6 +36,7 @@ import { budget } from './parts/pods/budget.ts';
 import { directPod, siblingImage, siblingRules, type Mount, type Program } from './parts/pods/pod-spec.ts';
 import { bin, configMounts, connectedProbes } from './parts/pods/program.ts';
 import { service } from './parts/pods/service.ts';
+import { upgradeOrder } from './parts/pods/upgrade-order.ts';
 import { uwsgiFiles, uwsgiProgram } from './parts/pods/uwsgi.ts';
 import { deployment } from './parts/pods/workload.ts';
 import { databaseRules, hostName, ref, refusedUnless, serviceFields, serviceUses, text } from './parts/spec.ts';
@@ -98,6 +99,9 @@ const schema: Schema<Spec> = {
     mounts: mounts(scope),
   }),
 };
+
+/** The agent follows the server, so it never runs a release that the schema migration rejects or has not reached. */
+const inUpgradeOrder = upgradeOrder<Spec>([{ ids: ['server'] }, { ids: ['metadata-agent'] }], 'same');
 
 /** Neutron: networks, subnets, ports and routers, carried by OVN. */
 export const neutron = defineKind(
@@ -212,10 +216,10 @@ export const neutron = defineKind(
               ovnLiveness(networkOf(scope), ['nb', 'sb']),
             ),
           ]),
-        ),
+        ).map(inUpgradeOrder),
       },
       Bootstrapped: catalogStep<Spec>(entry),
-      NodesReady: nodesStep([metadataAgent<Spec>({ files, unless: missingNetwork })], 'network'),
+      NodesReady: nodesStep([metadataAgent<Spec>({ files, unless: missingNetwork })].map(inUpgradeOrder), 'network'),
     },
     cleanUp: [...cleanUpFor<Spec>(), brokerUserRemoval()],
     rebase: [acceptedNetworks, otherCatalog],

@@ -18,6 +18,7 @@ import { budget } from './parts/pods/budget.ts';
 import { apart, directPod, little, siblingImage, siblingRules } from './parts/pods/pod-spec.ts';
 import { service } from './parts/pods/service.ts';
 import { statefulSet } from './parts/pods/stateful-set.ts';
+import { upgradeOrder } from './parts/pods/upgrade-order.ts';
 import { deployment } from './parts/pods/workload.ts';
 import { forEach, oneOrSeveral } from './parts/several.ts';
 import {
@@ -104,6 +105,20 @@ const onNodes = ovnNodeParts<Spec>({
   southbound: (scope) => addressOf(scope, south),
   unless: (scope) => unaddressed(scope, south),
 });
+
+/**
+ * OVN's rolling upgrade: https://docs.ovn.org/en/latest/intro/install/ovn-upgrades.html. The reverse order of a rollback
+ * also keeps ovn-controller at least as new as northd. ovn-controller is ready only with Open vSwitch and a database.
+ */
+const inUpgradeOrder = upgradeOrder<Spec>(
+  [
+    { ids: ['ovs'], skipsWait: () => true },
+    { ids: ['controller'] },
+    { ids: [north.id, south.id], skipsWait: ({ serves }) => serves === false },
+    { ids: ['northd'] },
+  ],
+  'reverse',
+);
 
 const chassisAvailable = counted<Spec>({
   type: 'ChassisAvailable',
@@ -214,9 +229,9 @@ export const ovnNetwork = defineKind(
                 placement: scope.cr.spec,
               }),
           }),
-        ],
+        ].map(inUpgradeOrder),
       },
-      NodesReady: nodesStep(onNodes),
+      NodesReady: nodesStep(onNodes.map(inUpgradeOrder)),
     },
     conditions: (scope) => [chassisAvailable(scope)],
     status: (scope) => ({

@@ -43,7 +43,7 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, { image, claim }: Se
 }
 
 /** Never where one is a release of OpenStack and the other a version of the server itself: nobody can tell. */
-function isOlder(version: string, than: string): boolean {
+export function isOlder(version: string, than: string): boolean {
   const [[major = 0, minor = 0], [otherMajor = 0, otherMinor = 0]] = [version, than].map((text) =>
     text.split('.').map(Number),
   ) as [number[], number[]];
