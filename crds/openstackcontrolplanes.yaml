@@ -1020,6 +1020,13 @@ spec:
                               message: maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%
                           maxLength: 4
                           x-kubernetes-int-or-string: true
+                    openVSwitchUpdateStrategy:
+                      default: RollingUpdate
+                      description: Update strategy of the Open vSwitch Pods. A restart interrupts the network traffic of the instances on the node. With OnDelete, a Pod is updated only when you delete it. Defaults to RollingUpdate.
+                      type: string
+                      enum:
+                        - RollingUpdate
+                        - OnDelete
                     sharedWithCNI:
                       default: false
                       description: The OVN of the cluster’s own network. Not in this version.

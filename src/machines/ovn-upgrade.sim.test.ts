@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { nodeCloud } from '../../test/support/node-cloud.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { Label } from './engine/annotations.ts';
 import { defaultSettings } from './engine/settings.ts';
@@ -17,7 +18,7 @@ afterEach(() => {
 const releaseOf = (pod: KubeObject): string => /:(\d{4}\.\d)-/.exec(JSON.stringify(pod['spec']))?.[1] ?? '';
 /** MariaDB and RabbitMQ also have a component named `server`, so only Pods of OVN and Neutron count. */
 const componentOf = ({ metadata }: KubeObject): string =>
-  /^(ovn|neutron)-/.test(metadata.name) ? (metadata.labels?.[Label.component] ?? '') : '';
+  /^(c-)?(ovn|neutron)-/.test(metadata.name) ? (metadata.labels?.[Label.component] ?? '') : '';
 const podsOf = (component: string): KubeObject[] =>
   cloud.world.api
     .list(Builtin.Pod, { namespace })
@@ -129,6 +130,30 @@ describe('An OVN upgrade', () => {
     await cloud.apply('OVNNetwork', 'ovn', { release: '2026.1' });
     await cloud.clock.advance(1_800_000);
     expect(releases('sb-db', 'northd')).toEqual({ 'sb-db': '2026.1', northd: '2025.1' });
+  });
+
+  it('does not restart Open vSwitch with the OnDelete strategy until its Pod is deleted', async () => {
+    await start();
+    await deploy({ release: '2025.1' });
+    const uids = (): unknown[] => podsOf('ovs').map(({ metadata }) => metadata.uid);
+    const before = uids();
+    await deploy({ release: '2026.1', openVSwitchUpdateStrategy: 'OnDelete' });
+    expect(uids()).toEqual(before);
+    expect(releases('controller', 'northd')).toEqual(allAt('2026.1', 'controller', 'northd'));
+
+    await cloud.admin.delete(Builtin.Pod, { namespace, name: podsOf('ovs')[0]?.metadata.name ?? '' });
+    expect(await cloud.clock.until(() => releases('ovs')['ovs'] === '2025.1 2026.1', 600_000)).toBe(true);
+    await deploy({ release: '2026.1' });
+    expect(releases('ovs')).toEqual({ ovs: '2026.1' });
+  });
+
+  it.each(['RollingUpdate', 'OnDelete'])('does not wait for an unreachable node with %s', async (strategy) => {
+    const withNodes = await nodeCloud();
+    [cloud, operator] = [withNodes, { kill: withNodes.stop }];
+    withNodes.loseNode('n4');
+    await withNodes.change({ ovnNetwork: { release: '2026.2', openVSwitchUpdateStrategy: strategy } });
+    await withNodes.until(() => releases('northd')['northd'] === '2026.2' && isReady(cloud.cr('OVNNetwork', 'c-ovn')));
+    expect(withNodes.updatedNodes('c-ovn-controller')).toEqual(['n1', 'n2', 'n3']);
   });
 
   it('reports an image that is not allowed instead of waiting', async () => {

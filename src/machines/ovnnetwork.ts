@@ -53,6 +53,12 @@ const spec = z.strictObject({
     ),
   spread,
   nodeRollout,
+  openVSwitchUpdateStrategy: z
+    .enum(['RollingUpdate', 'OnDelete'])
+    .default('RollingUpdate')
+    .describe(
+      'Update strategy of the Open vSwitch Pods. A restart interrupts the network traffic of the instances on the node. With OnDelete, a Pod is updated only when you delete it. Defaults to RollingUpdate.',
+    ),
   sharedWithCNI: z.boolean().default(false).describe('The OVN of the cluster’s own network. Not in this version.'),
   externalNorthboundDB: text(
     255,

@@ -14,6 +14,7 @@ import { nodeLabel, nodePart } from './node-part.ts';
 /** What OVNNetwork says that matters on nodes. */
 export interface OvnSpec extends Imaged {
   readonly tolerations?: readonly object[] | undefined;
+  readonly openVSwitchUpdateStrategy: 'RollingUpdate' | 'OnDelete';
 }
 
 /** Where the programs of one node meet. */
@@ -63,6 +64,7 @@ export function ovnNodeParts<Spec extends OvnSpec>(part: {
       daemonSet<Spec>({
         id: 'ovs',
         isNodeLocal: true,
+        updateStrategy: (spec) => spec.openVSwitchUpdateStrategy,
         image: (scope) => image(scope, 'openvswitch-db-server'),
         config: restartedBy(switching),
         pod: (scope) =>

@@ -38,6 +38,31 @@ export function daemonRollout(live: KubeObject, pods: DaemonPods): Rollout {
   };
 }
 
+/** Returns the state of a DaemonSet with the `OnDelete` strategy. It is complete when its Pods are ready, even outdated ones. */
+export function onDeleteRollout(
+  live: KubeObject,
+  { reachable, unreachable, unreachableNodes, total }: DaemonPods,
+): Rollout {
+  const status = (live['status'] ?? {}) as NodeCounts;
+  const { observedGeneration = 0, desiredNumberScheduled = 0, updatedNumberScheduled = 0 } = status;
+  if (observedGeneration < (live.metadata.generation ?? 0) || total === 0)
+    return { ...daemonSetState(live), pods: reachable };
+
+  const ready = reachable.filter((pod) => isReady(pod) && !isLeaving(pod)).length;
+  const outdated = desiredNumberScheduled - updatedNumberScheduled;
+  const clauses = [
+    `${ready} of ${total} nodes ready`,
+    ...(outdated > 0 ? [`${outdated} outdated: delete their Pods to update them`] : []),
+    ...(unreachable.length > 0 ? [describeUnreachable(unreachableNodes)] : []),
+  ];
+  return {
+    complete: ready + unreachableNodes.length >= total,
+    rolling: false,
+    message: clauses.join('; '),
+    pods: reachable,
+  };
+}
+
 const tooManyUnreachable = {
   reason: 'TooManyUnreachableNodes',
   message:

@@ -2,7 +2,7 @@ import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { Child, Finding } from '../../engine/child.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
-import { daemonRollout, hasTooManyUnreachable, type DaemonPods } from './daemon-rollout.ts';
+import { daemonRollout, hasTooManyUnreachable, onDeleteRollout, type DaemonPods } from './daemon-rollout.ts';
 import { isReady, isUnheard, notReady, podsOf, troubleIn } from './pods.ts';
 import { workload, type WorkloadPart } from './workload.ts';
 
@@ -15,6 +15,8 @@ interface DaemonSpec {
 interface DaemonSetPart<Spec> extends WorkloadPart<Spec> {
   /** Set if the Pods never connect to the control plane, so that a NetworkPolicy cannot affect them. */
   readonly isNodeLocal?: true;
+  /** With `OnDelete`, outdated Pods run until a user deletes them. Defaults to `RollingUpdate`. */
+  readonly updateStrategy?: (spec: Spec) => 'RollingUpdate' | 'OnDelete';
 }
 
 /**
@@ -24,11 +26,13 @@ interface DaemonSetPart<Spec> extends WorkloadPart<Spec> {
  * that budget for each such node. The controller replaces the Pod when the node returns.
  */
 export function daemonSet<Spec>(part: DaemonSetPart<Spec>): Child<Spec> {
+  const isOnDelete = (scope: Scope<Spec>): boolean => part.updateStrategy?.(scope.cr.spec) === 'OnDelete';
   const child = workload(
     { ...part, pod: (scope) => withLostNodeTolerations(part.pod(scope)) },
     Builtin.DaemonSet,
-    (live, _, scope) => daemonRollout(live, daemonPodsOf(scope, part.id, live)),
+    (live, _, scope) => (isOnDelete(scope) ? onDeleteRollout : daemonRollout)(live, daemonPodsOf(scope, part.id, live)),
     (scope) => {
+      if (isOnDelete(scope)) return { updateStrategy: { type: 'OnDelete' } };
       const name = childName(scope, part.suffix ?? part.id);
       const live = scope.lookup.get(Builtin.DaemonSet, { namespace: scope.namespace, name });
       const maxUnavailable = rolloutBudget(scope.cr.spec as DaemonSpec, daemonPodsOf(scope, part.id, live));
