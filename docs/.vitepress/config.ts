@@ -70,6 +70,7 @@ export default defineConfig({
           page('Who may reach whom', '/reach'),
           page('High availability', '/availability'),
           page('Another release', '/upgrade'),
+          page('Upgrade and recover OVN', '/ovn'),
           page('Computes and networks on nodes', '/nodes'),
           page('Pages and API', '/web'),
           page('Monitoring', '/monitoring'),
