@@ -242,7 +242,7 @@ spec:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: write a range of addresses, such as 10.0.0.0/24
                 leastPrivilege:
-                  description: "Services may have users of their own: the management API answers by TLS on 15671, and to nothing else."
+                  description: Whether services may have dedicated users. If true, the management API serves only TLS, on port 15671. Otherwise it also serves plain HTTP on port 15672.
                   type: boolean
                 deletionPolicy:
                   default: Retain

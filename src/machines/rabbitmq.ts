@@ -55,7 +55,7 @@ const spec = z.strictObject({
   spread,
   networkPolicy,
   leastPrivilege: leastPrivilege.describe(
-    'Services may have users of their own: the management API answers by TLS on 15671, and to nothing else.',
+    'Whether services may have dedicated users. If true, the management API serves only TLS, on port 15671. Otherwise it also serves plain HTTP on port 15672.',
   ),
   deletionPolicy,
 });
@@ -240,7 +240,7 @@ const encrypted = [
   'ssl_options.versions.1 = tlsv1.3',
 ];
 
-/** With a port for TLS it has no other. */
+/** The TLS listener is always enabled, because Jobs remove the users of services after `leastPrivilege` is disabled. */
 const managed = encrypted.map((line) =>
   line.startsWith('listeners')
     ? `management.ssl.port = ${managementPort}`
@@ -264,7 +264,8 @@ function files(scope: Scope<Spec>): Files {
         'log.file = false',
         watermark(scope.cr.spec),
         ...encrypted,
-        ...(hasLeastPrivilege(scope.cr.spec) ? managed : []),
+        ...managed,
+        ...(hasLeastPrivilege(scope.cr.spec) ? [] : ['management.tcp.port = 15672']),
         '',
       ].join('\n'),
     ],

@@ -141,12 +141,12 @@ describe('Life of a whole cloud', () => {
     await disturb({
       what: 'a Job failed, and was told to retry',
       change: async () => {
-        await sql(`RENAME USER 'root'@'%' TO 'root'@'10.255.255.255'`);
+        await sql(`REVOKE CREATE ON *.* FROM 'root'@'%'`);
         try {
           await rotate('placement', 'placement', 'db-password', 'placement-db-password');
           await condition(cloud, job, 'Failed', 120);
         } finally {
-          await sql(`RENAME USER 'root'@'10.255.255.255' TO 'root'@'%'`);
+          await sql(`GRANT CREATE ON *.* TO 'root'@'%'`);
         }
         await annotate(placement, `retry=${Date.now()}`);
         await condition(cloud, job, 'Complete', 60);

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { kubectl } from '../support/kubectl.ts';
+import { kubectl, until } from '../support/kubectl.ts';
 import { disturb, readyAgain, rotate, sql } from '../support/life.ts';
 import { cloud, name } from '../support/whole-cloud.ts';
 import { bringUp, single, takeDown } from './cloud.ts';
@@ -48,6 +48,16 @@ it.each([
   console.log(`  before: ${before.join(', ')}\n  after: ${after.join(', ')}`);
   expect(after).toHaveLength(before.length);
   expect(after.filter((each) => before.includes(each))).toEqual([]);
+});
+
+it('removes all application credentials and broker users when leastPrivilege is disabled', async () => {
+  await kubectl(['patch', '-n', cloud, `oscp/${name}`, '--type=merge', '-p', '{"spec":{"leastPrivilege":false}}']);
+  const secrets = () => kubectl(['get', 'secrets', '-n', cloud, '-o', 'name']);
+  await until('the Secrets to be deleted', 1200, async () => !/app-credential|broker-user/.test(await secrets()), 5000);
+  await readyAgain(400);
+  expect(await users()).toEqual([]);
+  expect((await credentials()).filter((each) => each.startsWith('openstack-operator-'))).toEqual([]);
+  expect(await table('list_vhosts')).toEqual(['/']);
 });
 
 async function table(...words: string[]): Promise<string[]> {

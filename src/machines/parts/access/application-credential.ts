@@ -14,6 +14,7 @@ export const applicationCredential: Credential<Privileged> = {
   id,
   keys: ['password'],
   isWanted: hasLeastPrivilege,
+  issuer: 'identity',
   at: (scope) => {
     const keystone = scope.peer('identity').name;
     const { jobs, answers } = scope.record;
@@ -30,13 +31,13 @@ export const applicationCredential: Credential<Privileged> = {
     env: {
       AUTH_URL: `${identityUrl(scope)}/v3`,
       SERVICE_USER: scope.kind.toLowerCase(),
-      CREDENTIAL: credentialName(scope),
+      ...(verb === 'remove' ? {} : { CREDENTIAL: credentialName(scope) }),
       ...trustVariable(scope),
     },
     mounts: [
       ...configMounts(scope, {}),
       { at: '/etc/catalog/service-password', secret: childName(scope, 'service-password'), file: 'password' },
-      { at: '/etc/catalog/secret', secret: childName(scope, id), file: 'password' },
+      ...(verb === 'remove' ? [] : [{ at: '/etc/catalog/secret', secret: childName(scope, id), file: 'password' }]),
     ],
   }),
 };
@@ -51,13 +52,14 @@ function hasUser(scope: Scope<Privileged>, keystone: string): boolean {
 const script = `${identityPrelude}
 import os
 
-url, name, secret = os.environ["AUTH_URL"], os.environ["CREDENTIAL"], read("/etc/catalog/secret")
+url, name = os.environ["AUTH_URL"], os.environ.get("CREDENTIAL")
 keystone = Keystone(url, read("/etc/catalog/service-password"), os.environ["SERVICE_USER"], "service")
 path = f"/users/{keystone.session.get_user_id()}/application_credentials"
 there = {each["name"]: each["id"] for each in keystone.request("GET", path)["application_credentials"]}
 
 
 def grant():
+    secret = read("/etc/catalog/secret")
     if name in there:
         auth = v3.ApplicationCredential(url, application_credential_id=there[name], application_credential_secret=secret)
         try:
@@ -77,5 +79,5 @@ def revoke():
             print("revoked", other)
 
 
-{"grant": grant, "revoke": revoke}[sys.argv[1]]()
+{"grant": grant, "revoke": revoke, "remove": revoke}[sys.argv[1]]()
 `;

@@ -45,6 +45,7 @@ export function brokerUser(...roles: readonly Role[]): Credential<MessagingSpec>
     id,
     keys: roles.map((role) => `${role}-password`),
     isWanted: hasBrokerUser,
+    issuer: 'messaging',
     unless: (scope) => {
       const { kind, name, object } = scope.peer('messaging');
       if (object === undefined || hasLeastPrivilege(object['spec'])) return undefined;
@@ -57,7 +58,7 @@ export function brokerUser(...roles: readonly Role[]): Credential<MessagingSpec>
       const known = scope.record.jobs[`${id}-grant`]?.['data'] ?? '';
       return { broker: name, data: (object?.['status'] as { dataID?: string } | undefined)?.dataID ?? known };
     },
-    program: (scope, verb) => program(scope, verb, roles),
+    program: (scope, verb) => program(scope, verb, verb === 'remove' ? [] : roles),
   };
 }
 
@@ -72,9 +73,9 @@ export function brokerUserRemoval(): Child<MessagingSpec> {
   const look = (scope: Scope<MessagingSpec>) =>
     skipped(scope, { peer: 'messaging', made, what: 'its users of the broker were not removed' }) ?? child.look(scope);
   return optional({ ...child, undoes: made, look }, (scope) =>
-    scope.uses('messaging') && hasLeastPrivilege(scope.peer('messaging').object?.['spec'])
+    scope.uses('messaging') && scope.record.jobs[made] !== undefined
       ? undefined
-      : { reason: 'NotNeeded', message: 'no broker takes users of services' },
+      : { reason: 'NotNeeded', message: 'the service has no RabbitMQ users to remove' },
   );
 }
 

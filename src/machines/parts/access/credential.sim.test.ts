@@ -1,4 +1,5 @@
-import { afterEach, expect, it } from 'vitest';
+import type { V1JobSpec } from '@kubernetes/client-node';
+import { afterEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, namespace, readyCloud, type TestCloud } from '../../../../test/support/cloud.ts';
 import { Builtin, type ResourceType } from '../../../kube/object.ts';
 import type { Operator } from '../../../runtime/operator.ts';
@@ -96,6 +97,69 @@ it.each(['broker-user', 'app-credential'])(
     await ready();
   },
 );
+
+describe('disabling leastPrivilege', () => {
+  const secrets = () =>
+    all(Builtin.Secret)
+      .map(({ metadata }) => metadata.name)
+      .filter((name) => /-(app-credential|broker-user)$/.test(name))
+      .toSorted();
+
+  /** Records the credential Jobs that are created from now on, with the Nova Pods that exist at that time. */
+  function recordJobs() {
+    const jobs: { name: string; verb: string | undefined; pods: (string | undefined)[] }[] = [];
+    cloud.world.api.store.subscribe(undefined, ({ type, object }) => {
+      const { name } = object.metadata;
+      if (type !== 'ADDED' || object.kind !== 'Job' || !/-(grant|revoke)$/.test(name)) return;
+      const verb = (object['spec'] as V1JobSpec).template.spec?.containers[0]?.command?.at(-1);
+      jobs.push({ name, verb, pods: pods() });
+    });
+    return jobs;
+  }
+
+  it('revokes all credentials after the Pods that used them have terminated, and deletes their Secrets', async () => {
+    await startReady();
+    const [oldPods, oldSecrets, jobs] = [pods(), secrets(), recordJobs()];
+    expect(oldSecrets).toHaveLength(6);
+    await write({});
+    await ready();
+    await cloud.clock.advance(60_000);
+    expect(jobs.map(({ name, verb }) => `${name} ${verb}`).toSorted()).toEqual(
+      oldSecrets.map((secret) => `${secret}-revoke remove`),
+    );
+    const podsAtRemoval = jobs.flatMap((job) => (job.name.startsWith('c-nova-') ? job.pods : []));
+    expect(podsAtRemoval.filter((pod) => oldPods.includes(pod))).toEqual([]);
+    expect([secrets(), run('broker-user-revoke'), run('app-credential-revoke')]).toEqual([[], undefined, undefined]);
+    expect(textOf('c-rabbitmq-config', 'rabbitmq.conf')).toContain('management.ssl.port = 15671');
+
+    await write();
+    await ready();
+    expect(secrets()).toEqual(oldSecrets);
+    expect(all(Builtin.Event).map((event) => event['reason'])).not.toContain('SecretRegenerated');
+  });
+
+  it('keeps the Secret until the removal succeeds, and grants the credential again if it is enabled again', async () => {
+    await startReady();
+    cloud.world.faults.begin('job-fail:c-nova-broker-user-revoke');
+    await write({});
+    await until(() => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.reason === 'JobFailed');
+    expect(secrets()).toContain('c-nova-broker-user');
+
+    operator.kill();
+    const jobs = recordJobs();
+    await write();
+    cloud.world.faults.end();
+    operator = await cloud.start();
+    await until(() => urlIn('c-nova-config', 'nova.conf').username.startsWith('nova_'));
+    await ready();
+    expect(
+      jobs
+        .filter(({ name }) => name.startsWith('c-nova-broker-user'))
+        .map(({ verb }) => verb)
+        .slice(-2),
+    ).toEqual(['grant', 'revoke']);
+  });
+});
 
 it('a rotation waits for a broker that is away, so that no Pod starts with a user that nobody knows', async () => {
   await startReady();

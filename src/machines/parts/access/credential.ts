@@ -10,6 +10,7 @@ import { isBlocked, job, type Blocked } from '../pods/job.ts';
 import type { Program } from '../pods/pod-spec.ts';
 import { isNodeUnreachable } from '../pods/daemon-set.ts';
 import { isLeaving, podsOf } from '../pods/pods.ts';
+import { mayBeGranted, observeRemovedSecret, removalKey } from './credential-removal.ts';
 
 /**
  * What a service logs in with at another, and of which two are good while one takes the place of the other (ADR 25):
@@ -23,11 +24,14 @@ export interface Credential<Spec> {
   /** Keys of the Secret, each a password. */
   readonly keys: readonly string[];
   readonly isWanted: (spec: Spec) => boolean;
+  /** The dependency that stores the credential. */
+  readonly issuer: 'identity' | 'messaging';
   /** Why none can be had, however long it waits. */
   readonly unless?: (scope: Scope<Spec>) => Blocked['blocked'] | undefined;
   /** Who takes it, and by which data: with other data he knows it no more. */
   readonly at: (scope: Scope<Spec>) => Key | Blocked;
-  readonly program: (scope: Scope<Spec>, verb: Verb) => Omit<Program, 'name'>;
+  /** `revoke` deletes all credentials of the service except the current one. `remove` deletes all of them. */
+  readonly program: (scope: Scope<Spec>, verb: Verb | 'remove') => Omit<Program, 'name'>;
 }
 
 type Verb = 'grant' | 'revoke';
@@ -46,6 +50,7 @@ export function secretFor<Spec>({ id, keys, isWanted, unless }: Credential<Spec>
   const child = generated<Spec>({ id, keys: made, unless: (spec) => !isWanted(spec), rotate: { as: id } });
   const look = (scope: Scope<Spec>): Finding => {
     const found = child.look(scope);
+    if (!isWanted(scope.cr.spec)) return { ...found, ...observeRemovedSecret(scope, id) };
     const { due, ...rest } = found;
     if (due?.verb !== 'generate' && due?.verb !== 'rotate') return found;
     const peers = ['database', 'cache', 'identity', 'messaging'].filter(scope.uses).map(scope.peer);
@@ -86,23 +91,29 @@ export function loggedIn<Spec>(all: readonly Credential<Spec>[], children: reado
   return [...granted(all, children), ...revoked(all, children)];
 }
 
-function jobFor<Spec>({ id, keys, isWanted, unless, at, program }: Credential<Spec>, verb: Verb): Child<Spec> {
+function jobFor<Spec>({ id, keys, isWanted, issuer, unless, at, program }: Credential<Spec>, verb: Verb): Child<Spec> {
   const child = job<Spec>({
     id: `${id}-${verb}`,
     // One that revokes would take away the next, too.
     alone: id,
     key: (scope) => {
-      const blocked = unless?.(scope);
+      const isRemoval = !isWanted(scope.cr.spec);
+      const blocked = isRemoval ? undefined : unless?.(scope);
       const where = blocked === undefined ? at(scope) : { blocked };
       if (isBlocked(where)) return where;
+      if (isRemoval) return removalKey(scope);
       const secret = childName(scope, id);
       const digests = keys.map((key) => [key, secretDigest(scope, { secret, key }) ?? ''] as const);
       return { ...where, made: stampOf(scope, id), ...Object.fromEntries(digests) };
     },
-    program: (scope) => ({ name: verb, ...program(scope, verb) }),
+    program: (scope) => ({ name: verb, ...program(scope, isWanted(scope.cr.spec) ? verb : 'remove') }),
   });
-  return optional(child, ({ cr }) =>
-    isWanted(cr.spec) ? undefined : { reason: 'NotNeeded', message: `no ${id} is asked for` },
+  const isRemoving = (scope: Scope<Spec>): boolean =>
+    verb === 'revoke' && scope.uses(issuer) && mayBeGranted(scope, id);
+  return optional(child, (scope) =>
+    isWanted(scope.cr.spec) || isRemoving(scope)
+      ? undefined
+      : { reason: 'NotNeeded', message: `no ${id} is asked for` },
   );
 }
 
