@@ -34,6 +34,17 @@ describe('the start of MariaDB', () => {
     expect(fileOf('init.sql').split('\n')).toContain("ALTER USER 'root'@'%' IDENTIFIED BY 'pw' ACCOUNT UNLOCK;");
   });
 
+  it.each([
+    { versions: ['10.11.19', '11.8.3', '10.11.19'], started: [true, true, false] },
+    { versions: ['10.6.1', '10.11.9', '10.6.1', '10.11.2'], started: [true, true, false, true] },
+  ])('rejects a server that is older than one that has used the volume: $versions', ({ versions, started }) => {
+    const results = versions.map((version) => {
+      shell.program('mariadbd', `echo 'mariadbd  Ver ${version}-MariaDB for debian-linux-gnu on x86_64 (Debian 12.1)'`);
+      return shell.run(fileOf('check-version.sh'), { '/var/lib/mysql/': '' }).status === 0;
+    });
+    expect(results).toEqual(started);
+  });
+
   it('installs once, and again only where that was interrupted', () => {
     shell.program('mariadb-install-db', `${install}; exit 1`);
     expect(start()).not.toBe(0);

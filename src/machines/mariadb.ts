@@ -5,6 +5,7 @@ import { defineKind } from './engine/kind.ts';
 import { childName, type Scope } from './engine/scope.ts';
 import { ini } from './engine/text.ts';
 import { accountFiles } from './parts/data/mariadb-accounts.ts';
+import { checkVersionScript } from './parts/data/mariadb-version.ts';
 import { neverOlder } from './parts/data/never-older.ts';
 import { roomAt } from './parts/data/room.ts';
 import { generated, password } from './parts/data/secret.ts';
@@ -20,6 +21,7 @@ import {
   memberFiles,
   memberMounts,
   servedBy,
+  server,
 } from './parts/data/galera.ts';
 import { certificateFiles, serverCertificate, speakingTLS, tlsField, tlsStatus } from './parts/data/encryption.ts';
 import { claimToWaitFor, volumeOf } from './parts/data/volume.ts';
@@ -65,6 +67,7 @@ const user = 42434;
 const volume = {
   id: 'data',
   component: 'server',
+  set: server,
   of: (scope: Scope<Spec>) => scope.name,
   replicas: (cr: Spec) => cr.replicas,
   storage: (cr: Spec) => cr.storage,
@@ -136,7 +139,7 @@ export const mariadb = defineKind(
                 replicas: (cr) => cr.replicas,
                 areMembers: isCluster,
                 unless: (scope) =>
-                  isCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume.id, 'galeraEnabled: true'),
+                  isCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume, 'galeraEnabled: true'),
                 image: (scope) => imageFor(scope, 'mariadb-server'),
                 storage: (cr) => cr.storage,
                 config: (scope) => sourceOf(scope, files),
@@ -146,7 +149,7 @@ export const mariadb = defineKind(
                     name: 'mariadb',
                     image: imageFor(scope, 'mariadb-server'),
                     user,
-                    command: ['bash', '/etc/mariadb/start.sh'],
+                    command: ['bash', '-c', 'bash /etc/mariadb/check-version.sh && exec bash /etc/mariadb/start.sh'],
                     ports: { mysql: 3306 },
                     mounts: [
                       { at: '/etc/mariadb', secret: childName(scope, 'config') },
@@ -170,7 +173,7 @@ export const mariadb = defineKind(
                 }),
               }),
             ),
-            { image: (scope) => imageFor(scope, 'mariadb-server'), claim: claimOf },
+            { image: (scope) => imageFor(scope, 'mariadb-server') },
           ),
           data,
           ...galeraProxies,
@@ -237,6 +240,7 @@ function files(scope: Scope<Spec>): Files {
     }),
     ...accountFiles(scope),
     ...certificateFiles(scope),
+    'check-version.sh': [checkVersionScript],
     'upgrade.sh': [upgradeScript],
     ...(galera === undefined ? { 'start.sh': [startScript + upgradeBeside + begin] } : memberFiles),
   };

@@ -149,3 +149,18 @@ describe.each([
     expect(situations.some((one) => deeds(wrong, one).join() !== right(one).join())).toBe(true);
   });
 });
+
+it.each([
+  { databaseVersion: '7.3.0', expected: ['convert'] },
+  { databaseVersion: '7.11.0', expected: [] },
+])(
+  'an OVN member with schema 7.9.0 converts a database of version $databaseVersion only if it is older',
+  ({ databaseVersion, expected }) => {
+    const tools = `ovsdb-tool() { [ "$1" = schema-version ] && echo 7.9.0; }
+ovsdb-client() { case $1 in needs-conversion) echo yes;; get-schema-version) echo ${databaseVersion};; convert) did convert;; esac; }
+ovs-appctl() { echo 'Status: cluster member'; }
+`;
+    const situation = { own: 0, hasData: true, count: 3, all: ['member', 'member', 'member'] } as const;
+    expect(deeds(tools + raftMember(database).command.at(-1), situation)).toEqual(expected);
+  },
+);

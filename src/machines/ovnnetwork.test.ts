@@ -35,7 +35,12 @@ function containerOf(id: string, objects: readonly KubeObject[] = []): V1Contain
   return container;
 }
 
-const tool = 'case $1 in create) touch "$2";; needs-conversion) cat "$STATE/answer";; esac';
+const tool = `case $1 in
+  create) touch "$2";;
+  needs-conversion) cat "$STATE/answer";;
+  db-version) cat "$STATE/version";;
+  schema-version) echo 7.9.0;;
+esac`;
 let shell: Shell;
 beforeEach(() => void (shell = new Shell({ 'ovsdb-tool': tool, 'ovsdb-server': '' })));
 afterEach(() => shell.end());
@@ -44,7 +49,8 @@ describe.each([
   { id: 'nb-db', file: 'ovnnb', port: 6641 },
   { id: 'sb-db', file: 'ovnsb', port: 6642 },
 ])('the database server of $id', ({ id, file, port }) => {
-  const start = (needsConversion: 'yes' | 'no' = 'no') => {
+  const start = (needsConversion: 'yes' | 'no' = 'no', databaseVersion = '7.3.0') => {
+    shell.write('version', databaseVersion);
     shell.write('answer', needsConversion);
     expect(shell.run(containerOf(id).command?.at(-1) ?? '', { '/var/lib/openvswitch/': '' }).status).toBe(0);
     return shell.calls();
@@ -61,7 +67,12 @@ describe.each([
     const schema = `/usr/share/ovn/${file.replace('ovn', 'ovn-')}.ovsschema`;
     expect(start()[0]).toBe(`ovsdb-tool create ${file}.db.new ${schema}`);
     expect(start('no').map((call) => call.split(' ')[1])).not.toContain('create');
-    expect(start('yes')[1]).toBe(`ovsdb-tool convert ${file}.db ${schema}`);
+    expect(start('yes')).toContain(`ovsdb-tool convert ${file}.db ${schema}`);
+  });
+
+  it('does not convert its database to the older schema of a reverted image', () => {
+    start();
+    expect(start('yes', '7.11.0').map((call) => call.split(' ')[1])).not.toContain('convert');
   });
 });
 

@@ -4,8 +4,17 @@ import type { Child } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { childName, type Scope } from './engine/scope.ts';
 import type { Unknown } from './parts/applied.ts';
-import { copiesOf } from './parts/data/copies.ts';
-import { leaving, ovnCredentials, raftMember, raftMounts, raftParts, shown, type Database } from './parts/data/raft.ts';
+import { copiesOf, unlessOfCluster } from './parts/data/copies.ts';
+import {
+  isNotNewerThan,
+  leaving,
+  ovnCredentials,
+  raftMember,
+  raftMounts,
+  raftParts,
+  shown,
+  type Database,
+} from './parts/data/raft.ts';
 import { northdLivenessCommand } from './parts/data/stale-clients.ts';
 import { transportSecret } from './parts/data/transport.ts';
 import { volumeOf } from './parts/data/volume.ts';
@@ -269,6 +278,7 @@ function databaseServer(side: Side): Child<Spec>[] {
   const volume = {
     id: `${id}-data`,
     component: id,
+    set: { id, replicas: side.replicas },
     of: (scope: Scope<Spec>) => childName(scope, id),
     replicas: side.replicas,
     storage: (cr: Spec) => cr.dbStorage,
@@ -281,6 +291,8 @@ function databaseServer(side: Side): Child<Spec>[] {
       service: (scope) => childName(scope, id),
       replicas: side.replicas,
       areMembers: isCluster,
+      unless: (scope) =>
+        isCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume, 'enableRaftClustering: true'),
       leaving,
       image,
       storage: (cr) => cr.dbStorage,
@@ -343,7 +355,8 @@ function startScript({ file, port, schema }: Side): string {
   const db = `/var/lib/openvswitch/${file}.db`;
   return `if [ ! -f ${db} ]; then
   rm -f ${db}.new; ovsdb-tool create ${db}.new ${schema}; mv ${db}.new ${db}
-elif [ "$(ovsdb-tool needs-conversion ${db} ${schema})" = yes ]; then
+elif [ "$(ovsdb-tool needs-conversion ${db} ${schema})" = yes ] &&
+  ${isNotNewerThan(schema, `ovsdb-tool db-version ${db}`)}; then
   ovsdb-tool convert ${db} ${schema}
 fi
 exec ovsdb-server -vconsole:info --pidfile=/run/ovn/${file}_db.pid --unixctl=/run/ovn/${file}_db.ctl \\

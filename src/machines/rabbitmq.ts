@@ -15,13 +15,13 @@ import {
   isBrokerCluster,
 } from './parts/data/broker-cluster.ts';
 import { hasLeastPrivilege, leastPrivilege } from './parts/access/least-privilege.ts';
-import { unlessOfCluster } from './parts/data/copies.ts';
+import { memberVolumes, unlessOfCluster } from './parts/data/copies.ts';
 import { neverOlder } from './parts/data/never-older.ts';
 import { roomAt } from './parts/data/room.ts';
 import { generated, password } from './parts/data/secret.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
 import { certificateFiles, serverCertificate, speakingTLS, tlsField, tlsStatus } from './parts/data/encryption.ts';
-import { volumeOf, volumesOf } from './parts/data/volume.ts';
+import { volumeOf } from './parts/data/volume.ts';
 import { credentialsOf, amqpPort, amqpsPort, managementPort } from './parts/openstack/messaging.ts';
 import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { apart, directPod, imageFor, type Program } from './parts/pods/pod-spec.ts';
@@ -67,11 +67,12 @@ const user = 42439;
 const volume = {
   id: 'data',
   component: 'server',
+  set: brokers,
   of: (scope: Scope<Spec>) => scope.name,
   replicas: (cr: Spec) => cr.replicas,
   storage: (cr: Spec) => cr.storage,
 };
-const data = oneOrSeveral(volumeOf<Spec>(volume), volumesOf<Spec>(volume), isBrokerCluster);
+const data = oneOrSeveral(volumeOf<Spec>(volume), memberVolumes<Spec>(volume), isBrokerCluster);
 
 /** RabbitMQ: one broker with one volume, or a cluster of several, by which the parts of Nova and Neutron speak to each other. */
 export const rabbitmq = defineKind(
@@ -134,9 +135,7 @@ export const rabbitmq = defineKind(
                 replicas: (cr) => cr.replicas,
                 areMembers: isBrokerCluster,
                 unless: (scope) =>
-                  isBrokerCluster(scope.cr.spec)
-                    ? undefined
-                    : unlessOfCluster(scope, volume.id, 'clusterEnabled: true'),
+                  isBrokerCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume, 'clusterEnabled: true'),
                 leaving: brokers.leaving,
                 image: (scope) => imageFor(scope, 'rabbitmq'),
                 storage: (cr) => cr.storage,
@@ -180,7 +179,7 @@ export const rabbitmq = defineKind(
                 }),
               }),
             ),
-            { image: (scope) => imageFor(scope, 'rabbitmq'), claim: claimOf },
+            { image: (scope) => imageFor(scope, 'rabbitmq') },
           ),
           data,
           ...brokerNames,

@@ -8,6 +8,8 @@ export const Annotation = {
   retry: `${GROUP}/retry`,
   rotate: `${GROUP}/rotate`,
   acceptData: `${GROUP}/accept-data`,
+  /** On a MariaDB: the UUID of an earlier Galera cluster. Members may overwrite their copies of its data. */
+  discardClusterData: `${GROUP}/discard-cluster-data`,
   /** On a MariaDB: when all its databases were last copied (RFC 3339), by who copied them. */
   backedUpAt: `${GROUP}/backed-up-at`,
   /** Objects that are to be taken over though nothing proves them ours: `Secret/a=<uid>,PersistentVolumeClaim/b=<uid>`. */

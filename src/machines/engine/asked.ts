@@ -12,6 +12,7 @@ const forms: readonly (readonly [name: keyof typeof Annotation, form: RegExp, wr
     /^[^=:]{1,64}=(restored|empty)(:\S{1,32})?$/,
     'the uid that the status names, then =restored or =empty',
   ],
+  ['discardClusterData', /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/, 'the cluster UUID that the member reports'],
   [
     'adopt',
     /^[A-Za-z]+\/[^/=,]+=[^/=,]+(,[A-Za-z]+\/[^/=,]+=[^/=,]+)*$/,

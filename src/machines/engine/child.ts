@@ -143,6 +143,8 @@ export type Due =
       readonly reads?: Reads;
       readonly cause?: UpdateCause;
       readonly why: string;
+      /** A checkpoint update that is saved before the object is applied. */
+      readonly noted?: Lesson;
     }
   /** Create a Secret with fresh random data; once only. */
   | {

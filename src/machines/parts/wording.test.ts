@@ -103,17 +103,21 @@ describe('data', () => {
     'single server on the data of a cluster': () =>
       unlessOfCluster(
         scope({ kind: 'MariaDB', record: { volumes: { 'data-0': 'uid' } } }),
-        'data',
+        { id: 'data', of: () => 'a' },
         'galeraEnabled: true',
       )?.unknown.message,
     'server older than its data': () => {
       const workload = applied({
         id: 'server',
         type: Builtin.StatefulSet,
+        suffix: '',
         want: () => ({ object: live(Builtin.StatefulSet, 'a') }),
       });
-      const child = neverOlder(workload, { image: () => 'mariadb:10.11', claim: () => 'data-a-0' });
-      return look(child, { objects: [claim()], record: { answers: { server: '11.4 new-uid' } } }).message;
+      const child = neverOlder(workload, { image: () => 'mariadb:10.11' });
+      return look(child, {
+        objects: [claim()],
+        record: { answers: { 'server-started': '11.4', 'server-claims': 'new-uid' } },
+      }).message;
     },
   });
 });

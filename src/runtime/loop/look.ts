@@ -61,6 +61,6 @@ export async function look(run: Run, round: number): Promise<Look | Outcome> {
 function notedAhead({ dues, ledger }: View, decision: Decision): readonly Lesson[] {
   return decision.effects
     .flatMap(({ child = '' }) => dues.get(child) ?? [])
-    .flatMap((due) => (due.verb === 'create' && due.noted !== undefined ? [due.noted] : []))
+    .flatMap((due) => ('noted' in due ? [due.noted] : []))
     .filter((lesson) => !hasLearned(ledger, lesson));
 }

@@ -48,7 +48,7 @@ export function workFor(context: ReconcileContext, kind: Kind, { cr, view, decis
       case 'claim':
       case 'remove':
         for (const due of view.dues.get(effect.child ?? '') ?? []) {
-          if (due.verb === 'create' && due.noted !== undefined && ahead.includes(due.noted)) continue;
+          if ('noted' in due && ahead.includes(due.noted)) continue;
           const note = noteFor(due);
           const once = onceFor(due);
           work.push({

@@ -1,6 +1,5 @@
 import type { KubeClient } from '../../../src/kube/client.ts';
 import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
-import type { Scope } from '../../../src/machines/engine/scope.ts';
 import type { Bug } from './bug.ts';
 import type { Defect } from '../fleet.ts';
 import { children, scoped, sending } from './services.ts';
@@ -50,16 +49,9 @@ export const clusterBugs: readonly Bug[] = [
     defect: counting((now, before) => (before === 0 && now === 1 ? 3 : now)),
   },
   {
-    name: 'a cluster whose set is made again has as many members as there are Pods',
+    name: 'a recreated StatefulSet has fewer replicas than the cluster has members',
     in: /larger volumes|set lost/,
-    defect: scoped(sets, (scope) => ({
-      ...scope,
-      lookup: {
-        ...scope.lookup,
-        get: ((type, ref) =>
-          ref.name.endsWith('-members') ? undefined : scope.lookup.get(type, ref)) as Scope<unknown>['lookup']['get'],
-      },
-    })),
+    defect: counting((now, before) => (before === 0 && now === 3 ? 1 : now)),
   },
   {
     name: 'Ready is said with two of three members',

@@ -80,6 +80,13 @@ export function members(truth: Truth): Check {
     const before = counts.get(key) ?? 0;
     counts.set(key, now);
     if (now >= before || now === 0) return;
+    // A count that follows the StatefulSet removes no member.
+    const { namespace = '' } = object.metadata;
+    if (
+      object.kind === 'Secret' &&
+      now >= Number(at(find(truth, Builtin.StatefulSet, namespace, set), 'spec', 'replicas'))
+    )
+      return;
     const say = (what: string): void =>
       truth.breach('I17', `${nameOf(object)} says ${now} instead of ${before}, ${what}`);
     const gone = [...(known.get(set) ?? [])].filter(([ordinal, { since }]) => ordinal >= now && isLong(since));

@@ -2,20 +2,29 @@ import { Builtin } from '../../../kube/object.ts';
 import type { Child, Finding } from '../../engine/child.ts';
 import type { Scope } from '../../engine/scope.ts';
 import type { Unknown } from '../applied.ts';
+import { currentSize, liveReplicas } from '../pods/members.ts';
 import { isReady, podsOf } from '../pods/pods.ts';
-import { identified, volumesOf } from './volume.ts';
+import { claimsNeeded, clusterIn, type Membered } from '../pods/stateful-set.ts';
+import { claimsOf, identified, volumesOf } from './volume.ts';
 
 type Copies<Spec> = Parameters<typeof volumesOf<Spec>>[0] & {
+  /** The StatefulSet of the members. */
+  readonly set: Membered<Spec>;
   /** Where all are gone, somebody makes what was on them again: nobody is asked. */
   readonly madeAgain?: true;
 };
+
+/** The PVCs of a cluster's members, including those that a scale-down has not removed yet. */
+export function memberVolumes<Spec>(part: Copies<Spec>): Child<Spec> {
+  return volumesOf(part, (scope) => claimsNeeded(clusterIn(scope, part.set)));
+}
 
 /**
  * The volumes of members that each have all the data: what one loses it gets from the others, and nobody is asked. The
  * identity of the data is that of the first volume it was on, for as long as any of those that had it is there.
  */
 export function copiesOf<Spec>(part: Copies<Spec>): Child<Spec> {
-  const volumes = volumesOf(part);
+  const volumes = memberVolumes(part);
   return {
     ...volumes,
     members: (scope) =>
@@ -24,8 +33,14 @@ export function copiesOf<Spec>(part: Copies<Spec>): Child<Spec> {
 }
 
 /** Why a single server is not begun on the data of a cluster, which a resource of this name was; `by`: the field that says so. */
-export function unlessOfCluster<Spec>(scope: Scope<Spec>, id: string, by: string): Unknown | undefined {
-  if (scope.record.volumes[`${id}-0`] === undefined) return undefined;
+export function unlessOfCluster<Spec>(
+  scope: Scope<Spec>,
+  part: Pick<Copies<Spec>, 'id' | 'of'>,
+  by: string,
+): Unknown | undefined {
+  // Without a checkpoint, the PVCs of the other members identify a cluster.
+  const hasOtherClaims = claimsOf(scope, part.of(scope)).length > 1;
+  if (scope.record.volumes[`${part.id}-0`] === undefined && !hasOtherClaims) return undefined;
   const message = `the data of ${scope.kind}/${scope.name} is that of a cluster, which stays one; write ${by}`;
   const who = { kind: scope.kind, name: scope.name };
   return { unknown: { stalled: true, reason: 'ClusterExpected', message, by: who } };
@@ -43,6 +58,10 @@ function recordedOf<Spec>({ record }: Scope<Spec>, part: Copies<Spec>): string |
 
 function look<Spec>(scope: Scope<Spec>, part: Copies<Spec>, one: Child<Spec>): Finding {
   const found = one.look(scope);
+  const cluster = clusterIn(scope, part.set);
+  // The volume of a removed member is out of date, so it no longer counts as a copy of the data.
+  if (liveReplicas(cluster) > 0 && ordinalOf(part, one.id) >= currentSize(cluster) && one.id in scope.record.volumes)
+    return { ...found, learned: { volumes: { [one.id]: undefined } } };
   if (found.reason === 'VolumeTerminating' && hasAnyKnown(scope, part)) {
     const message = `PersistentVolumeClaim/${one.nameIn(scope)} is being deleted: its member goes on until its Pod ends, and then gets a copy from the others`;
     return { is: 'ready', settled: true, reason: 'Bound', message, by: found.by };
@@ -61,7 +80,9 @@ function look<Spec>(scope: Scope<Spec>, part: Copies<Spec>, one: Child<Spec>): F
       ? { ...rest, learned: { volumes: { [one.id]: uid, [part.id]: identity } } }
       : identified(scope, rest, { at, uid: identity, by: found.by });
   const before = scope.record.volumes[one.id];
-  if (before === uid || judged.is === 'failed' || recorded === undefined) return judged;
+  // A volume that is older than the checkpoint can hold data, even if its member is not ready.
+  const isAdopted = recorded === undefined && (isFirst || cluster.recorded === undefined);
+  if (before === uid || judged.is === 'failed' || isAdopted) return judged;
   // It counts as one that has the data once its member answers: before that there is nothing on it, or half a copy.
   const { [one.id]: _1, ...volumes } = judged.learned?.volumes ?? {};
   // mutation-site: loss-of-all-volumes-ignored
@@ -80,10 +101,14 @@ function hasAnswered<Spec>(scope: Scope<Spec>, part: Copies<Spec>, one: Child<Sp
 function hasAnyKnown<Spec>(scope: Scope<Spec>, part: Copies<Spec>): boolean {
   const { volumes } = scope.record;
   const known = Object.entries(volumes).filter(([id]) => id.startsWith(`${part.id}-`));
-  const uids = known.map(([id, uid]) => [uidAt(scope, part, Number(id.slice(part.id.length + 1))), uid]);
+  const uids = known.map(([id, uid]) => [uidAt(scope, part, ordinalOf(part, id)), uid]);
   return (
     uids.some(([live, uid]) => live !== undefined && live === uid) || uidAt(scope, part, 0) === recordedOf(scope, part)
   );
+}
+
+function ordinalOf<Spec>(part: Copies<Spec>, id: string): number {
+  return Number(id.slice(part.id.length + 1));
 }
 
 function uidAt<Spec>(scope: Scope<Spec>, part: Copies<Spec>, ordinal: number): string | undefined {

@@ -22,6 +22,8 @@ pool = concurrent.futures.ThreadPoolExecutor(8)
 MEMBER_MISSING = 'without it nobody knows who has the newest data'
 NO_QUORUM = 'is cut off from most of the others'
 RECEIVING_SST = 'gets a copy of all data from another member'
+OTHER_CLUSTER = 'has the data of a different Galera cluster'
+NO_COMPLETE_COPY = 'no member has a complete copy of the data'
 
 
 def say(sentence):
@@ -108,7 +110,8 @@ def count():
 def find():
     """Where the data stands; always found anew, for a position from before the last run makes copies that differ."""
     if not os.path.exists(f'{data}/ibdata1') or os.path.exists(f'{data}/sst_in_progress'):
-        return {'seqno': None}
+        # The directory exists only if this member has joined a cluster before.
+        return {'seqno': None, 'incomplete': os.path.exists(data)}
     log = '/tmp/recover.log'
     if os.path.exists(log):
         os.remove(log)
@@ -124,13 +127,30 @@ def find():
     return {'uuid': uuid, 'seqno': -1 if uuid == nobody else int(seqno), 'last': uuid != nobody and was_last()}
 
 
-def was_last():
-    """It was the very last to leave in order: nobody can have written since."""
+def read_optional(path):
     try:
-        with open(f'{data}/grastate.dat') as file:
-            return 'safe_to_bootstrap: 1' in file.read()
+        with open(path) as file:
+            return file.read()
     except FileNotFoundError:
-        return False
+        return ''
+
+
+def was_last():
+    """Returns True if this member was the last one to shut down, so no other member has newer data."""
+    return 'safe_to_bootstrap: 1' in read_optional(f'{data}/grastate.dat')
+
+
+def local_cluster(position):
+    """Returns the UUID of the cluster that wrote the local data: all zeros for a standalone server, None if there is no data."""
+    saved = re.findall(r'uuid: +([0-9a-f-]{36})', read_optional(f'{data}/grastate.dat'))
+    return next((uuid for uuid in [position.get('uuid'), *saved] if uuid not in (None, nobody)), position.get('uuid'))
+
+
+def without_discarded(table):
+    """Treats data that the user has discarded as absent, provided that another member has other data."""
+    if all(position['seqno'] is None or position.get('discarded') for position in table.values()):
+        return table
+    return {name: {'seqno': None} if position.get('discarded') else position for name, position in table.items()}
 
 
 def newest(table):
@@ -147,19 +167,30 @@ def agree(position):
     # It was with others before, and not the last of them; their number, as it is mounted here, may be a minute old.
     was_with_others = position.get('uuid', nobody) != nobody and not position.get('last')
     sure_at = time.monotonic() + (120 if was_with_others else 0)
+    own = local_cluster(position)
+    how_to_discard = f'to overwrite the data on this member, annotate the MariaDB with openstack.k8s.io/discard-cluster-data={own}'
     while not state['leaving']:
+        position['discarded'] = own == read_optional(f'{etc}-members/discard').strip()
         look()
-        if any(peer['able'] for peer in peers.values()):
+        running = {peer['uuid'] for peer in peers.values() if peer['able']}
+        # Joining a different cluster replaces the local data through a state snapshot transfer (SST).
+        if running and (own is None or running == {own} or position['discarded']):
             return 'join'
         table = {me: position, **{name: peer['position'] for name, peer in peers.items() if peer['phase'] == 'waits'}}
         names = [f'{me.rsplit("-", 1)[0]}-{ordinal}' for ordinal in range(count())]
         missing = [name for name in names if name not in table]
-        first = newest(table)
-        if missing and not (position.get('last') and first == me):
+        first = newest(without_discarded(table))
+        incomplete = [name for name, each in table.items() if each.get('incomplete')]
+        if running:
+            say(f'{OTHER_CLUSTER} ({own}) than the running members ({", ".join(running)}); {how_to_discard}')
+        elif missing and not (position.get('last') and first == me):
             busy = [name for name in missing if name in peers]
             say(f'waits for {", ".join(missing)}: ' + ('it is being started' if busy else MEMBER_MISSING))
         elif first is None:
-            say(f'has data of another history than the others: {json.dumps(table)}')
+            histories = {name: each.get('uuid', 'unreadable') for name, each in table.items() if each['seqno'] is not None}
+            say(f'the members have the data of different clusters: {json.dumps(histories, sort_keys=True)}' + (f'; {how_to_discard}' if own else ''))
+        elif table[first]['seqno'] is None and incomplete:
+            say(f'{NO_COMPLETE_COPY}; to start with an empty database, delete the PVC and the Pod of {", ".join(sorted(incomplete))}')
         elif first == me and len(names) == 1 and time.monotonic() < sure_at:
             say('waits two minutes for others to tell of themselves: it was not the last to leave')
         elif first == me:
@@ -173,7 +204,6 @@ def agree(position):
 def install():
     """The directory appears whole or not at all."""
     shutil.rmtree(f'{data}.new', ignore_errors=True)
-    shutil.rmtree(data, ignore_errors=True)
     subprocess.run(['mariadb-install-db', program[1], f'--datadir={data}.new', '--skip-test-db', '--auth-root-authentication-method=normal'], check=True)
     os.rename(f'{data}.new', data)
 
@@ -243,6 +273,7 @@ def judge(rows):
     # 4: synced. 2 and 3: it gives a copy, or has; that takes nothing from those that were served before.
     able = is_primary and (status['wsrep_local_state'] == '4' or (state['able'] and status['wsrep_local_state'] in '23'))
     if able and not state['able']:
+        state['uuid'] = status['wsrep_cluster_state_uuid']
         state['since'] = int(status['wsrep_cluster_conf_id'])
     if view != status.get('wsrep_cluster_conf_id'):
         # Who was heard of before may be no more, and is not to be counted for one that is not heard of.
@@ -282,7 +313,7 @@ def run(part, position):
     state.update(phase='runs')
     while server.poll() is None:
         time.sleep(0.5)
-        rows = session.ask("SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_ready', 'wsrep_cluster_status', 'wsrep_local_state', 'wsrep_cluster_size', 'wsrep_cluster_conf_id')")
+        rows = session.ask("SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_ready', 'wsrep_cluster_status', 'wsrep_local_state', 'wsrep_cluster_size', 'wsrep_cluster_conf_id', 'wsrep_cluster_state_uuid')")
         is_primary = judge(rows)
         was_able |= state['able']
         if state['able']:

@@ -1,6 +1,6 @@
 import type { V1Probe } from '@kubernetes/client-node';
 import { Builtin } from '../../../kube/object.ts';
-import { Label } from '../../engine/annotations.ts';
+import { Annotation, Label } from '../../engine/annotations.ts';
 import type { Child, Files } from '../../engine/child.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import type { Ini } from '../../engine/text.ts';
@@ -31,12 +31,17 @@ export function isCluster(spec: Galera): boolean {
   return spec.galeraEnabled;
 }
 
-const server = { id: 'server', suffix: '', replicas: (cr: Galera) => cr.replicas };
+export const server = { id: 'server', suffix: '', replicas: (cr: Galera) => cr.replicas };
 
 const certificates = '/etc/mariadb-transport';
 const port = 4569;
 
 const alone = { reason: 'NotNeeded', message: 'there is one server, and no cluster' };
+
+/** Passes the cluster UUID in the `discard-cluster-data` annotation to the agents. */
+function discardFile({ cr }: Of): Files {
+  return { discard: [cr.metadata.annotations?.[Annotation.discardClusterData] ?? ''] };
+}
 
 /** Only where there is a cluster. */
 function ofCluster(child: Child<Galera>): Child<Galera> {
@@ -46,7 +51,7 @@ function ofCluster(child: Child<Galera>): Child<Galera> {
 /** What has to be there before the first member: their certificate, how many they are, and where the proxy finds them. */
 export const galeraSecrets: readonly Child<Galera>[] = [
   transportSecret<Galera>(isCluster),
-  memberCount<Galera>({ id: 'members', of: server, isCluster, alone }),
+  memberCount<Galera>({ id: 'members', of: server, isCluster, alone, files: discardFile }),
   ofCluster(configFiles<Galera>({ id: 'proxy-config', files: proxyFiles })),
 ];
 
@@ -147,7 +152,7 @@ const program = ['python3', '/etc/mariadb/member.py'];
 const beside = [
   'bash',
   '-c',
-  '(bash /etc/mariadb/upgrade.sh & bash /etc/mariadb/root-password.sh &); exec "$@"',
+  'bash /etc/mariadb/check-version.sh || exit; (bash /etc/mariadb/upgrade.sh & bash /etc/mariadb/root-password.sh &); exec "$@"',
   'bash',
 ];
 

@@ -1,4 +1,5 @@
-import type { Child } from '../../engine/child.ts';
+import type { Scope } from '../../engine/scope.ts';
+import type { Child, Files } from '../../engine/child.ts';
 import { optional, type NotWanted } from '../optional.ts';
 import { countText } from '../pods/members.ts';
 import { membersIn } from '../pods/stateful-set.ts';
@@ -12,10 +13,12 @@ export function memberCount<Spec>(part: {
   readonly isCluster: (spec: Spec) => boolean;
   /** Why there is none, where there is no cluster. */
   readonly alone: NotWanted;
+  /** Other files that the members read while they run. */
+  readonly files?: (scope: Scope<Spec>) => Files;
 }): Child<Spec> {
-  const { id, of, isCluster, alone } = part;
+  const { id, of, isCluster, alone, files } = part;
   return optional(
-    configFiles<Spec>({ id, files: (scope) => ({ count: [countText(membersIn(scope, of))] }) }),
+    configFiles<Spec>({ id, files: (scope) => ({ count: [countText(membersIn(scope, of))], ...files?.(scope) }) }),
     (scope) => (isCluster(scope.cr.spec) ? undefined : alone),
   );
 }

@@ -63,6 +63,15 @@ export function shown(at = credentials): readonly string[] {
   return [`--private-key=${at}/tls.key`, `--certificate=${at}/tls.crt`, `--ca-cert=${at}/ca.crt`];
 }
 
+/**
+ * Returns a shell condition that is true unless the database has a newer schema than the file `schema`. `printVersion` is a
+ * command that prints the database's schema version. A conversion to an older schema deletes the newer tables and columns,
+ * and ovsdb-server can serve any schema, so an older image leaves the database as it is.
+ */
+export function isNotNewerThan(schema: string, printVersion: string): string {
+  return `{ ${printVersion} && ovsdb-tool schema-version ${schema}; } | sort --check=quiet --version-sort`;
+}
+
 /** It belongs to a cluster with a leader: a server that has lost the others goes on answering. */
 function isMember<Spec>({ name, file }: Database<Spec>): V1Probe {
   const script = `said=$(ovs-appctl -t /run/ovn/${file}_db.ctl cluster/status ${name} 2>&1) || { echo "waits for the others"; exit 1; }
@@ -130,7 +139,10 @@ may_leave() {
 (
   set +e -o pipefail
   until ctl cluster/status "$name" 2>/dev/null | grep -q 'Status: cluster member'; do sleep 1; done
-  if [ "$(ovsdb-client needs-conversion "unix:$run.sock" ${schema})" = yes ]; then ovsdb-client convert "unix:$run.sock" ${schema}; fi
+  if [ "$(ovsdb-client needs-conversion "unix:$run.sock" ${schema})" = yes ] &&
+    ${isNotNewerThan(schema, 'ovsdb-client get-schema-version "unix:$run.sock" "$name"')}; then
+    ovsdb-client convert "unix:$run.sock" ${schema}
+  fi
   until forget; may_leave; do sleep 5; done
   # It keeps nothing with which it could come back.
   until ctl cluster/leave "$name"; ovsdb-client --timeout=60 wait "unix:$run.sock" "$name" removed; do sleep 1; done

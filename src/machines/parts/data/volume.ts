@@ -77,20 +77,29 @@ export function claimToWaitFor<Spec>(
   return undefined;
 }
 
+/** The largest size of a cluster. */
+const maxMembers = 5;
+
+/** Returns the PVCs of a cluster's StatefulSet by ordinal, up to the last one that exists. */
+export function claimsOf<Spec>(scope: Scope<Spec>, set: string): readonly (KubeObject | undefined)[] {
+  const claims = Array.from({ length: maxMembers }, (_, ordinal) =>
+    scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name: `data-${set}-${ordinal}` }),
+  );
+  return claims.slice(0, claims.findLastIndex((one) => one !== undefined) + 1);
+}
+
 /** As many ordinals of a StatefulSet as are ever looked for. */
 const mostReplicas = 32;
 
 /** The claims that a StatefulSet of several replicas makes. Those of replicas that are no more stay, and go with the data. */
 export function volumesOf<Spec>(
   part: VolumePart<Spec> & { readonly of: (scope: Scope<Spec>) => string; readonly replicas: (spec: Spec) => number },
+  count = (scope: Scope<Spec>): number => part.replicas(scope.cr.spec),
 ): Child<Spec> {
   const each = Array.from({ length: mostReplicas }, (_, ordinal) =>
     optional(
       claim({ ...part, id: `${part.id}-${ordinal}` }, (scope) => `data-${part.of(scope)}-${ordinal}`, part.of),
-      (scope) =>
-        ordinal < part.replicas(scope.cr.spec)
-          ? undefined
-          : { reason: 'NotNeeded', message: 'no replica has this volume' },
+      (scope) => (ordinal < count(scope) ? undefined : { reason: 'NotNeeded', message: 'no replica has this volume' }),
     ),
   );
   return {
@@ -98,7 +107,8 @@ export function volumesOf<Spec>(
     members: (scope) => {
       const isThere = (one: Child<Spec>): boolean =>
         scope.lookup.get(one.type, { namespace: scope.namespace, name: one.nameIn(scope) }) !== undefined;
-      return each.filter((one, ordinal) => ordinal < part.replicas(scope.cr.spec) || isThere(one));
+      const needed = count(scope);
+      return each.filter((one, ordinal) => ordinal < needed || isThere(one));
     },
   };
 }

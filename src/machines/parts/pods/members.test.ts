@@ -39,7 +39,8 @@ function set(replicas: number, type = 'OnDelete'): KubeObject {
 
 function cluster(hows: readonly How[], rest: Partial<Cluster>): Cluster {
   const pods = hows.map((how, ordinal) => pod(ordinal, how));
-  return { live: set(hows.length), pods, wanted: 3, told: () => undefined, leaving: 'by itself', ...rest };
+  const history = { recorded: undefined, claims: () => hows.length, holdsData: () => true };
+  return { ...history, live: set(hows.length), pods, wanted: 3, told: () => undefined, leaving: 'by itself', ...rest };
 }
 
 describe('A cluster', () => {

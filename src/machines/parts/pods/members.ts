@@ -18,6 +18,12 @@ export interface Cluster {
   readonly told: () => number | undefined;
   /** Who is told that it is one too many takes its leave of the others first, and answers nobody when it has. */
   readonly leaving: 'by itself' | undefined;
+  /** The member count in the checkpoint. Only the operator's own scale-down lowers it. */
+  readonly recorded: number | undefined;
+  /** The highest ordinal that has a PVC, plus one. */
+  readonly claims: () => number;
+  /** Whether the PVC of this ordinal is recorded as holding the cluster's data. */
+  readonly holdsData: (ordinal: number) => boolean;
 }
 
 /**
@@ -26,25 +32,43 @@ export interface Cluster {
  */
 export function replicasNow(cluster: Cluster): number {
   const { live, pods, wanted, told, leaving } = cluster;
-  const now = live === undefined ? (told() ?? (pods.length || wanted)) : wantedReplicas(live);
-  if (now === wanted || now === 0 || wanted === 0) return wanted;
+  const now = currentSize(cluster);
+  if (now === 0 || wanted === 0) return wanted;
+  // Any member can have the newest data, so all of them start before the size changes.
+  if (now === wanted || now > liveReplicas(cluster)) return now;
   if (wanted > now) return isSettled(live, pods, answers) ? wanted : now;
   const last = memberAt(pods, now - 1);
   // One that is out of sight may not have heard that it is to leave.
   const mayBelong = last !== undefined && (isReady(last) || isUnheard(last));
   const stays = leaving === 'by itself' && ((told() ?? now) >= now || mayBelong);
-  return mayLeave(live, pods, last) && !stays ? now - 1 : now;
+  return mayLeave(cluster, now - 1) && !stays ? now - 1 : now;
+}
+
+/** Returns the number of members that the cluster has, including stopped ones. Returns 0 for a new cluster. */
+export function currentSize(cluster: Cluster): number {
+  const { pods, told, recorded = 0, claims } = cluster;
+  const replicas = liveReplicas(cluster);
+  if (replicas > 0) return Math.max(replicas, recorded);
+  return Math.max(told() ?? 0, recorded) || Math.max(pods.length, claims());
+}
+
+/** Returns `spec.replicas` of the StatefulSet, or 0 if it does not exist. */
+export function liveReplicas({ live }: Pick<Cluster, 'live'>): number {
+  return live === undefined ? 0 : wantedReplicas(live);
 }
 
 /** How many of them are to stay in the cluster: while one leaves by itself, one less than there are. */
 export function membersNow(cluster: Cluster): number {
-  const { live, pods, wanted, told, leaving } = cluster;
+  const { wanted, told, leaving } = cluster;
+  // A stopped cluster keeps its size. A Pod that read a lower count would not wait for the other members.
+  if (wanted === 0) return currentSize(cluster);
   const now = replicasNow(cluster);
-  if (leaving !== 'by itself' || wanted >= now || wanted === 0) return now;
+  if (leaving !== 'by itself') return Math.max(now, liveReplicas(cluster));
+  if (wanted >= now) return now;
   // Who was told to leave may have begun to.
   const before = told() ?? now;
   if (before < now) return Math.max(before, wanted);
-  return mayLeave(live, pods, memberAt(pods, now - 1)) ? now - 1 : now;
+  return now <= liveReplicas(cluster) && mayLeave(cluster, now - 1) ? now - 1 : now;
 }
 
 /** As members read it. */
@@ -53,11 +77,17 @@ export function countText(count: number): string {
 }
 
 /** One that cannot begin is no member: it may go at once, and others need not wait for it, for there may be no room. */
-function mayLeave(live: KubeObject | undefined, pods: readonly KubeObject[], last: KubeObject | undefined): boolean {
-  // One that was lost and comes back has not begun either.
-  const isIdle = (pod: KubeObject): boolean => !hasStarted([pod]) && troubleIn([pod]) !== undefined;
+function mayLeave({ live, pods, holdsData }: Cluster, ordinal: number): boolean {
+  const last = memberAt(pods, ordinal);
+  // Only a ready member proves that the newest data also exists on another volume.
+  if (holdsData(ordinal) && !pods.some((pod) => pod !== last && answers(pod))) return false;
   if (last !== undefined && isIdle(last)) return live !== undefined && isSeen(live);
   return isSettled(live, pods, (pod) => pod === last || answers(pod) || isIdle(pod));
+}
+
+/** Returns true if the Pod has never started and cannot start, for example because it is unschedulable. */
+export function isIdle(pod: KubeObject): boolean {
+  return !hasStarted([pod]) && troubleIn([pod]) !== undefined;
 }
 
 /** All are there, as they are wanted now, and well. */

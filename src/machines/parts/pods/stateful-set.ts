@@ -4,14 +4,17 @@ import { Annotation, Label, MANAGED_BY } from '../../engine/annotations.ts';
 import type { Child, Due, Finding } from '../../engine/child.ts';
 import { selectorFor } from '../../engine/ownership.ts';
 import { childName, type Scope, type SecretView } from '../../engine/scope.ts';
+import { withAnswers, withAnswersAhead } from '../checkpoint-answers.ts';
 import { deletionOf } from '../deletion-of.ts';
-import { claimSpec, claimToWaitFor, type Storage } from '../data/volume.ts';
+import { claimSpec, claimsOf, claimToWaitFor, type Storage } from '../data/volume.ts';
 import type { Quantity } from '../spec.ts';
 import {
   type Cluster,
   countText,
+  currentSize,
   hasMajority,
   isByHand,
+  liveReplicas,
   membersNow,
   membersState,
   missingMembers,
@@ -19,7 +22,7 @@ import {
   replicasNow,
 } from './members.ts';
 import { podsOf, stuckPod } from './pods.ts';
-import { type Counts, statefulSetState, wantedReplicas } from './rollout.ts';
+import { type Counts, statefulSetState } from './rollout.ts';
 import { workload, type Replicated } from './workload.ts';
 
 interface SetPart<Spec> extends Replicated<Spec> {
@@ -52,16 +55,40 @@ export function statefulSet<Spec>(part: SetPart<Spec>): Child<Spec> {
     look: (scope) => {
       const live = liveSet(scope, part);
       const pods = podsOf(scope, part.id);
-      const found = withMajority(
-        withClaims(scope, part, set.nameIn(scope), live, set.look(scope)),
-        areMembers(scope) ? live : undefined,
-        pods,
+      const cluster = areMembers(scope) ? clusterIn(scope, part) : undefined;
+      const claims = cluster === undefined ? part.replicas(scope.cr.spec) : claimsNeeded(cluster);
+      const claimed = withClaims(
+        scope,
+        part.id,
+        set.nameIn(scope),
+        { from: liveReplicas({ live }), to: claims },
+        set.look(scope),
       );
+      const found = cluster === undefined ? claimed : withMajority(withSize(claimed, part.id, cluster), live, pods);
       if (live === undefined || found.is === 'absent' || found.is === 'failed' || found.is === 'blocked') return found;
       const due = remade(live, part.storage(scope.cr.spec).size, areMembers(scope)) ?? unstuck(live, pods);
       return due === undefined ? found : { ...found, due };
     },
   };
+}
+
+/** The checkpoint entry with the member count of the StatefulSet `id`. */
+function sizeEntry(id: string): string {
+  return `${id}-size`;
+}
+
+/** Records the member count. A change is saved before the StatefulSet is scaled. */
+function withSize(found: Finding, id: string, cluster: Cluster): Finding {
+  const [next, replicas] = [replicasNow(cluster), liveReplicas(cluster)];
+  if (next === 0 && replicas === 0) return found;
+  const entry = { [sizeEntry(id)]: String(next || currentSize(cluster)) };
+  const isCurrent = next === replicas || (replicas === 0 && cluster.recorded === undefined);
+  return isCurrent ? withAnswers(found, entry) : withAnswersAhead(found, entry);
+}
+
+/** Returns the number of PVCs that a cluster needs now. During a scale-down, this exceeds the replicas in the spec. */
+export function claimsNeeded(cluster: Cluster): number {
+  return cluster.wanted === 0 ? 0 : Math.max(cluster.wanted, currentSize(cluster));
 }
 
 /** Less than half of a cluster answers, and serves nobody. */
@@ -70,15 +97,18 @@ function withMajority(found: Finding, live: KubeObject | undefined, pods: readon
   return { ...found, ...(found.is === 'progressing' ? missingMembers(live, pods) : {}), serves: false };
 }
 
-type Membered<Spec> = Pick<SetPart<Spec>, 'id' | 'suffix' | 'replicas' | 'leaving'>;
+export type Membered<Spec> = Pick<SetPart<Spec>, 'id' | 'suffix' | 'replicas' | 'leaving'>;
 
 /** How many are to be members now, which a spec of more or fewer changes step by step. */
 export function membersIn<Spec>(scope: Scope<Spec>, part: Membered<Spec>): number {
   return membersNow(clusterIn(scope, part));
 }
 
-function clusterIn<Spec>(scope: Scope<Spec>, part: Membered<Spec>): Cluster {
+/** Returns the observed and the desired state of the cluster that the StatefulSet `part` runs. */
+export function clusterIn<Spec>(scope: Scope<Spec>, part: Membered<Spec>): Cluster {
   const { id, suffix = id, leaving } = part;
+  const recorded = Number(scope.record.answers[sizeEntry(id)]);
+  const claims = () => claimsOf(scope, childName(scope, suffix));
   return {
     live: liveSet(scope, part),
     pods: podsOf(scope, id),
@@ -89,6 +119,9 @@ function clusterIn<Spec>(scope: Scope<Spec>, part: Membered<Spec>): Cluster {
       return [1, 2, 3, 4, 5].find((count) => scope.digest(btoa(countText(count))) === digests?.['count']);
     },
     leaving,
+    recorded: recorded > 0 ? recorded : undefined,
+    claims: () => claims().length,
+    holdsData: (ordinal) => Object.values(scope.record.volumes).includes(claims()[ordinal]?.metadata.uid ?? ''),
   };
 }
 
@@ -99,18 +132,17 @@ function liveSet<Spec>(scope: Scope<Spec>, { id, suffix = id }: Pick<SetPart<Spe
 /** A set takes whatever has the name of a claim of its: so each is there, and ours, before the set makes a Pod for it. */
 function withClaims<Spec>(
   scope: Scope<Spec>,
-  part: Replicated<Spec>,
+  id: string,
   set: string,
-  live: KubeObject | undefined,
+  ordinals: { readonly from: number; readonly to: number },
   found: Finding,
 ): Finding {
   const { due, ...rest } = found;
   if (due?.verb !== 'create' && due?.verb !== 'apply') return found;
-  const from = live === undefined ? 0 : wantedReplicas(live);
-  const claim = claimToWaitFor(scope, set, part.id, { from, to: part.replicas(scope.cr.spec) });
+  const claim = claimToWaitFor(scope, set, id, ordinals);
   if (claim === undefined) return found;
   const message = `StatefulSet/${set} waits for PersistentVolumeClaim/${claim}`;
-  return live === undefined ? { ...rest, reason: 'Waiting', message } : rest;
+  return due.verb === 'create' ? { ...rest, reason: 'Waiting', message } : rest;
 }
 
 function claimTemplate<Spec>(scope: Scope<Spec>, component: string, storage: Storage) {

@@ -1,0 +1,86 @@
+import { describe, expect, it } from 'vitest';
+import { ClusterModel } from '../../test/support/cluster-model.ts';
+import { conditionOf, isReady, namespace, testCloud } from '../../test/support/cloud.ts';
+import { clusterOf } from '../../test/support/clusters.ts';
+import { byTier, firstSeed } from '../../test/support/tier.ts';
+import { Builtin } from '../kube/object.ts';
+import { seeded } from '../sandbox/test-world.ts';
+import { Annotation } from './engine/annotations.ts';
+
+const seeds = Array.from({ length: byTier({ gate: 8, nightly: 200 }) }, (_, index) => firstSeed + index);
+const STEPS = 16;
+
+describe.each([
+  { kind: 'MariaDB', set: 'c', repository: 'mariadb-server', versions: ['10.11', '11.4', '11.8'] },
+  { kind: 'RabbitMQ', set: 'c', repository: 'rabbitmq', versions: ['3.13', '4.0', '4.1'] },
+  // OVN can be downgraded, because its members never convert a database to an older schema.
+  { kind: 'OVNNetwork', set: 'c-nb-db', repository: 'ovn-nb-db-server', versions: ['2026.1'] },
+])('A cluster of $kind', ({ kind, set, repository, versions }) => {
+  it.each(seeds)('keeps its newest data through random sizes, images and lost volumes, seed %i', async (seed) => {
+    const cloud = await testCloud({ seed, delays: 'real-looking' });
+    const random = seeded(seed);
+    const pick = <T>(choices: readonly T[]): T => choices[Math.floor(random.fraction() * choices.length)]!;
+    const model = new ClusterModel(cloud, set);
+    let operator = await cloud.start();
+
+    const desired = { members: 3, tag: versions[0]! };
+    const cr = () => cloud.cr(kind, 'c');
+    const status = () => cr()?.['status'] as { dataID?: string; cause?: { reason: string } } | undefined;
+    const apply = (change: Partial<typeof desired>) => {
+      const { members, tag } = Object.assign(desired, change);
+      const image = `quay.io/openstack.kolla/${repository}:${tag}`;
+      return cloud.apply(kind, 'c', { ...clusterOf[kind]!(members), spread: 'Preferred', image });
+    };
+    const member = () => `${set}-${pick([0, 0, 0, 1, 2, 3])}`;
+    const remove = async (type: typeof Builtin.Pod, name: string) =>
+      cloud.get(type, name) && (await cloud.admin.delete(type, { namespace, name }));
+    const faults: (() => void)[] = [];
+    const repair = () => faults.splice(0).forEach((end) => end());
+
+    const actions: Record<string, () => unknown> = {
+      stop: () => apply({ members: 0 }),
+      scale: () => apply({ members: pick([1, 1, 3, 5]) }),
+      image: () => apply({ tag: `${pick(versions)}${pick(['', '', '', '-missing'])}` }),
+      'member down': () => faults.push(model.stop(member())),
+      'member cannot start': async (name = member()) => {
+        faults.push(model.block(name));
+        await remove(Builtin.Pod, name);
+      },
+      'volume lost': async (name = member()) => {
+        await remove(Builtin.PersistentVolumeClaim, `data-${name}`);
+        await remove(Builtin.Pod, name);
+      },
+      'StatefulSet deleted': () => remove(Builtin.StatefulSet, set),
+      'operator restarted': async () => {
+        operator.kill();
+        operator = await cloud.start();
+      },
+      repair,
+    };
+    const choices = [...Object.keys(actions), 'stop', 'scale', 'scale', 'scale', 'image', 'repair'];
+    const history: string[] = [];
+
+    await apply({});
+    await model.run(120);
+    for (let step = 0; step < STEPS; step++) {
+      const [action, seconds] = [pick(choices), pick([2, 10, 40, 120])];
+      await actions[action]!();
+      history.push(`${action} ${JSON.stringify(desired)}, then ${seconds} s`);
+      await model.run(seconds);
+      expect(model.violations, history.join('\n')).toEqual([]);
+    }
+
+    repair();
+    await apply({ members: 3, tag: versions.at(-1)! });
+    await model.run(600);
+    if (status()?.cause?.reason === 'DataReplaced') {
+      const annotations = { [Annotation.acceptData]: `${status()?.dataID}=empty` };
+      await cloud.admin.mergePatch(cloud.typeOf(kind), { namespace, name: 'c' }, { metadata: { annotations } });
+      await model.run(300);
+    }
+    expect(model.violations, history.join('\n')).toEqual([]);
+    expect(isReady(cr()), [...history, conditionOf(cr(), 'Ready')?.message].join('\n')).toBe(true);
+    operator.kill();
+    cloud.world.stop();
+  });
+});
