@@ -40,6 +40,10 @@ class Volume(Files):
         text = f'uuid: {self.uuid}\nseqno: {seqno}\nsafe_to_bootstrap: {int(is_alone)}\n'
         self.texts[f'{data}/grastate.dat'] = text
 
+    def is_incomplete(self):
+        """Returns True if the member has started to join a cluster and has no complete copy of the data."""
+        return bool(self.under(data)) and not self.holds()
+
     def holds(self):
         return f'{data}/ibdata1' in self.texts and f'{data}/sst_in_progress' not in self.texts
 
@@ -96,6 +100,7 @@ class Server:
         return {
             'wsrep_cluster_conf_id': self.view.number if self.view.is_primary else 2**64 - 1,
             'wsrep_cluster_size': len(self.view.members),
+            'wsrep_cluster_state_uuid': self.volume.uuid,
             'wsrep_cluster_status': 'Primary' if is_primary else 'non-Primary',
             'wsrep_local_state': self.state if is_primary else '01'[self.is_fed],
             'wsrep_ready': 'ON' if is_primary else 'OFF',
@@ -159,6 +164,8 @@ class Group:
 
     def __init__(self, world):
         self.world, self.clock, self.servers, self.quiet_at, self.answered = world, world.clock, [], 0, None
+        # The UUID of the cluster that was bootstrapped last.
+        self.uuid = None
 
     def start(self, pod, command):
         return Server(self, pod, command)
@@ -176,6 +183,7 @@ class Group:
         if server.volume.uuid == nobody:
             server.volume.uuid = f'{self.world.random.getrandbits(128):032x}'
             server.volume.uuid = '-'.join(server.volume.uuid[a:b] for a, b in ((0, 8), (8, 12), (12, 16), (16, 20), (20, 32)))
+        self.uuid = server.volume.uuid
         self.servers.append(server)
         server.state = '4'
         self.see(View(1, [server], True), [server])
@@ -242,6 +250,8 @@ class Group:
         donor = min(able, key=lambda other: (other.pod.name not in server.donors, other.pod.name))
         volume, is_copy = server.volume, server.volume.uuid != donor.volume.uuid or not server.volume.holds()
         server.is_fed, donor.state = True, '2'
+        if is_copy and volume.holds() and volume.uuid not in self.world.discarded:
+            raise Wrong(f'{server} overwrites the data of cluster {volume.uuid} with that of cluster {donor.volume.uuid}')
         if is_copy:
             volume.texts.update({f'{data}/sst_in_progress': '', f'{data}/ibdata1': ''})
         elif not donor.newest.has(server.newest):
@@ -264,7 +274,7 @@ class Group:
 
     def give_up(self):
         """A volume is lost: what is in the data of others is all there is."""
-        kept = [pod.volume.newest for pod in self.world.pods]
+        kept = [pod.volume.newest for pod in self.world.members() if pod.volume.holds() and pod.volume.uuid == self.uuid]
         if self.answered and not any(newest and newest.has(self.answered) for newest in kept):
             self.answered = max((newest for newest in kept if newest), key=lambda newest: newest.seqno, default=None)
 

@@ -86,6 +86,8 @@ def start(world, pod):
             return Written(place(path), path)
         if path.endswith('-members/count'):
             return io.StringIO(f'{pod.count}\n')
+        if path.endswith('-members/discard'):
+            return io.StringIO(pod.discard)
         if path not in place(path).texts:
             raise FileNotFoundError(path)
         return io.StringIO(place(path).texts[path])
@@ -127,6 +129,7 @@ def start(world, pod):
             log = next(each for each in command if each.startswith('--log-error=')).split('=')[1]
             files.texts[log] = f'Recovered position: {pod.volume.position()}'
         else:
+            world.check_installation(pod)
             clock.sleep(pod.takes('installation'))
             pod.volume.install(command)
 
@@ -155,7 +158,7 @@ def start(world, pod):
             path=Names(exists=lambda path: bool(place(path).under(path))),
             remove=lambda path: place(path).remove(path),
             rename=lambda path, to: place(path).rename(path, to),
-            makedirs=lambda *_, **__: None,
+            makedirs=lambda path, **_: place(path).texts.setdefault(path, ''),
             utime=lambda _: None,
             read=lambda stream, _: stream.read(),
         ),

@@ -40,6 +40,32 @@ def story(world, among):
             world.wait(heals)
         world.scale(grown)
         world.wait(heals)
+    if among is None and random.random() < 0.5:
+        resize_randomly(world)
+
+
+def resize(world, replicas):
+    """Scales like the operator: a stopped cluster first starts all of its members, and members leave one at a time."""
+    steps = [0] if replicas == 0 else [world.size, *range(world.size - 1, replicas, -1), replicas]
+    for count in steps:
+        world.scale(count)
+        world.wait(heals)
+
+
+def resize_randomly(world):
+    """Applies a random sequence of replica counts. Before each one, members fall behind or lose their volumes."""
+    random = world.random
+    for _ in range(random.randrange(3, 8)):
+        world.clock.sleep(5)
+        for pod in random.sample(world.members(), min(world.size, random.choice([0, 1, 1, 2]))):
+            fault = random.choice([disturbances.volume_is_lost, disturbances.node_is_lost])
+            world.note('---', fault.__name__, pod.name)
+            fault(world, pod)
+            # A short pause can end during a state transfer.
+            world.clock.sleep(random.uniform(0, 20))
+        resize(world, random.choice([0, 0, 1, 1, 3, 5]))
+    resize(world, 5)
+    calm(world)
 
 
 def calm(world):

@@ -33,8 +33,13 @@ class Pod:
             return
         self.number += 1
         self.address, self.deleted, self.restarts = f'{self.name}.{self.number}', False, 0
-        self.count, self.known, self.known_until, self.files = self.world.count, [], 0, program.Files()
+        self.known, self.known_until, self.files = [], 0, program.Files()
+        self.mount()
         self.begin()
+
+    def mount(self):
+        """Updates the Pod's copy of the members Secret."""
+        self.count, self.discard = self.world.size, self.world.discarded[-1]
 
     def begin(self):
         self.process, self.server, self.answers = Process(), None, None
@@ -104,6 +109,40 @@ class World:
         self.random, self.clock, self.code, self.trace = random.Random(seed), Clock(), code, trace
         self.group, self.cut, self.processes, self.pods = Group(self), [], [], []
         self.served, self.count, self.danger, self.slow, self.since, self.longest = [], 0, 0, 1, None, 0
+        # `count` is the replicas of the StatefulSet. `size` is the member count, which a stopped cluster keeps.
+        self.size = 0
+        # The values that the discard-cluster-data annotation has had.
+        self.discarded = ['']
+
+    def members(self):
+        return self.pods[: self.size]
+
+    def check_installation(self, pod):
+        """Raises Wrong if `pod` initializes a database although its own volume has data, complete or not."""
+        if pod.volume.holds() or pod.volume.is_incomplete():
+            raise Wrong(f'{pod.name} initializes an empty database on a volume that has data')
+
+    def update_mounts(self):
+        for pod in self.pods:
+            self.clock.after(self.random.uniform(0, 60), pod.mount)
+
+    def intervene(self):
+        """Does what the agents ask an administrator to do, but only if the volumes show that there is no other way."""
+        members = self.members()
+        complete = [pod.volume.uuid for pod in members if pod.volume.holds()]
+        for pod in members:
+            message = pod.files.texts.get('/run/mysqld/state', '')
+            if not complete and pod.volume.is_incomplete() and 'delete the PVC' in message:
+                self.note('--- an administrator deletes the volume of', pod.name)
+                pod.delete(grace=0)
+                pod.volume = Volume()
+            is_outdated = pod.volume.uuid != self.group.uuid and self.group.uuid in complete
+            if is_outdated and f'discard-cluster-data={pod.volume.uuid}' in message:
+                if self.discarded[-1] != pod.volume.uuid:
+                    self.note('--- an administrator discards', pod.volume.uuid)
+                    self.discarded.append(pod.volume.uuid)
+                    self.update_mounts()
+                return
 
     def note(self, *said):
         if self.trace:
@@ -115,9 +154,9 @@ class World:
     def scale(self, count):
         """Those that run hear of it up to a minute later."""
         self.note('there are to be', count)
-        self.count = count
+        self.count, self.size = count, count or self.size
+        self.update_mounts()
         for pod in self.pods:
-            self.clock.after(self.random.uniform(0, 60), lambda pod=pod: setattr(pod, 'count', self.count))
             if pod.name in self.wanted():
                 pod.make()
             else:
@@ -182,4 +221,5 @@ class World:
             if self.clock.now > end:
                 said = {pod.name: pod.files.texts.get('/run/mysqld/state') for pod in self.pods if pod.address}
                 raise Wrong(f'after {seconds} s without any disturbance it is not well: {said}')
+            self.intervene()
             self.clock.sleep(1)

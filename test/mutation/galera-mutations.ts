@@ -59,6 +59,17 @@ export const galeraMutations: readonly Mutation[] = [
     edits: [{ before: 'len($MEMBERS) == 1 and', code: 'time.monotonic() < $DEADLINE', replacement: 'False' }],
   },
   {
+    id: 'different-cluster-joined',
+    description: 'A member joins a cluster with a different UUID, which overwrites its data.',
+    edits: [{ before: '$OWN is None or', code: '$RUNNING == {$OWN}', replacement: 'True' }],
+  },
+  {
+    id: 'incomplete-copy-initialized',
+    description:
+      'A member initializes an empty database although an interrupted state transfer shows that data existed.',
+    edits: [{ before: "'incomplete':", code: 'os.path.exists($DATA)', replacement: 'False' }],
+  },
+  {
     id: 'stale-position-reused',
     description: 'A member reuses the position that it recovered before the last restart of MariaDB.',
     edits: [
