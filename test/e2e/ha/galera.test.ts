@@ -1,9 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { memberProgram } from '../../../src/machines/parts/data/galera-member.ts';
 import { condition, rootSql } from '../support/cloud.ts';
 import { useFixture } from '../support/fixture.ts';
-import { apply, cluster, kubectl, until } from '../support/kubectl.ts';
+import { apply, kubectl, until } from '../support/kubectl.ts';
 import {
   areEqual,
   begin,
@@ -13,10 +12,10 @@ import {
   killServers,
   members,
   namespace,
+  waitForStatus,
   whileWriting,
 } from '../support/galera.ts';
 import { settled } from '../support/members.ts';
-import { startPlugin } from '../../support/plugin.ts';
 
 useFixture([namespace], async () => {
   await begin();
@@ -82,12 +81,3 @@ it('completes the initial schema when the writer is killed during db-sync', asyn
   await killServers(await findWriter());
   await condition(namespace, 'keystone/k', 'Ready', 180);
 });
-
-/** Waits until `why` names the member and reports a status of the Galera agent, given as the name of its constant. */
-async function waitForStatus(member: string, status: string): Promise<void> {
-  const message = new RegExp(`^${status} = '(.+)'$`, 'm').exec(memberProgram)?.[1];
-  if (message === undefined) throw new Error(`the Galera agent does not define ${status}`);
-  const hasStatus = (output: string): boolean => output.includes(member) && output.includes(message);
-  const why = async () => (await startPlugin(cluster().kubeconfig, 'why', '-n', namespace, 'mariadb/m').ended).said;
-  console.log(await until(`why to report ${status}`, 40, () => why().then((said) => hasStatus(said) && said), 3000));
-}

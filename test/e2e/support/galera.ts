@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
+import { memberProgram } from '../../../src/machines/parts/data/galera-member.ts';
+import { startPlugin } from '../../support/plugin.ts';
 import { installOperator, makeNamespace, rootSql } from './cloud.ts';
-import { apply, kubectl, until } from './kubectl.ts';
+import { apply, cluster, kubectl, until } from './kubectl.ts';
 import { clientPod, run, settled } from './members.ts';
 
 /** A Galera cluster, `m`, on one node. */
@@ -96,13 +98,27 @@ export function killServers(...pods: readonly string[]): Promise<unknown> {
   return Promise.all(pods.map((pod) => kubectl(['exec', '-n', namespace, pod, '--', 'pkill', '-9', '-x', 'mariadbd'])));
 }
 
-export async function areEqual(): Promise<void> {
+/** Returns the number and the checksum of the rows on a member. */
+export function checksum(pod: string): Promise<string> {
   // A member may still be applying the last rows. wsrep_sync_wait makes the query wait for them.
   const sum = 'SET wsrep_sync_wait = 1; SELECT COUNT(*), SUM(CRC32(CONCAT(id, worker, number))) FROM written.rows';
-  const sums = await Promise.all(members.map((pod) => rootSql(namespace, pod, sum)));
+  return rootSql(namespace, pod, sum);
+}
+
+export async function areEqual(): Promise<void> {
+  const sums = await Promise.all(members.map(checksum));
   expect(new Set(sums).size, sums.join('')).toBe(1);
 }
 
 export function write(spec: object): Promise<string> {
   return apply({ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'MariaDB', metadata: { name: 'm', namespace }, spec });
+}
+
+/** Waits until `why` names the member and reports a status of the Galera agent, given as the name of its constant. */
+export async function waitForStatus(member: string, status: string): Promise<void> {
+  const message = new RegExp(`^${status} = '(.+)'$`, 'm').exec(memberProgram)?.[1];
+  if (message === undefined) throw new Error(`the Galera agent does not define ${status}`);
+  const hasStatus = (output: string): boolean => output.includes(member) && output.includes(message);
+  const why = async () => (await startPlugin(cluster().kubeconfig, 'why', '-n', namespace, 'mariadb/m').ended).said;
+  console.log(await until(`why to report ${status}`, 40, () => why().then((said) => hasStatus(said) && said), 3000));
 }
