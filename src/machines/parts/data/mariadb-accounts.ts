@@ -20,7 +20,8 @@ export function accountFiles<Spec>(scope: Scope<Spec>): Files {
   const password = { secret: childName(scope, 'root-password'), key: 'password' };
   const local = `'${localUser}'@'localhost'`;
   return {
-    'local.cnf': [`[client]\nsocket = /run/mysqld/mysqld.sock\nuser = ${localUser}\n`],
+    // Without a password, clients of MariaDB 11.4 and later reject the server's certificate, even on the socket.
+    'local.cnf': [`[client]\nsocket = /run/mysqld/mysqld.sock\nuser = ${localUser}\nskip-ssl\n`],
     'admin.cnf': [
       `[client]\nhost = ${scope.name}.${scope.namespace}.svc\nport = 3306\nuser = root\npassword = "`,
       { ...password, as: 'option' },
