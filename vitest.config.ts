@@ -68,7 +68,9 @@ const integration: ProjectOptions[] = [
     name: 'integration:api-server',
     // These files wait for real back-off timers and leases, store 120 MB of Secrets, restore etcd, or check only
     // Kubernetes itself (`contract`).
-    ...testFiles('api-server', { nightlyOnly: ['bounds', 'contract', 'let-in', 'mutation', 'rewind', 'told'] }),
+    ...testFiles('api-server', {
+      nightlyOnly: ['bounds', 'contract', 'let-in', 'lost-node', 'mutation', 'rewind', 'told'],
+    }),
     globalSetup: ['test/api-server/setup.ts'],
     setupFiles: ['test/api-server/cluster.ts'],
     // Each worker starts a cluster.

@@ -692,6 +692,30 @@ spec:
                   description: How many computes are ready to run servers, of how many.
                   type: string
                   maxLength: 16
+                nodes:
+                  type: object
+                  description: State of the nodes that are labeled for this resource.
+                  properties:
+                    ready:
+                      type: integer
+                      minimum: -9007199254740991
+                      maximum: 9007199254740991
+                      description: Number of nodes that are reachable and ready.
+                    total:
+                      type: integer
+                      minimum: -9007199254740991
+                      maximum: 9007199254740991
+                      description: Number of nodes, including unreachable nodes.
+                    unreachable:
+                      description: Names of the unreachable nodes. Lists at most 64.
+                      maxItems: 64
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 253
+                  required:
+                    - ready
+                    - total
                 replicas:
                   type: integer
                   format: int32

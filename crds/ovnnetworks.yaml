@@ -456,6 +456,30 @@ spec:
                   description: "Identity of the northbound data: the UID of the volume claim."
                   type: string
                   maxLength: 64
+                nodes:
+                  type: object
+                  description: State of the nodes that are labeled for this resource.
+                  properties:
+                    ready:
+                      type: integer
+                      minimum: -9007199254740991
+                      maximum: 9007199254740991
+                      description: Number of nodes that are reachable and ready.
+                    total:
+                      type: integer
+                      minimum: -9007199254740991
+                      maximum: 9007199254740991
+                      description: Number of nodes, including unreachable nodes.
+                    unreachable:
+                      description: Names of the unreachable nodes. Lists at most 64.
+                      maxItems: 64
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 253
+                  required:
+                    - ready
+                    - total
                 machine:
                   type: object
                   description: What the state machine needs to go on from here. Taken away, it is found again.

@@ -56,6 +56,7 @@ export const usage = `kubectl openstack: why is my cloud not ready?
   -A, --all-namespaces   with status, why, history, leftovers and uninstall
       --delete           with leftovers: of each KIND/NAME that is named, what nobody uses
   -y, --yes              with uninstall, adopt and leftovers --delete: do not ask
+  --force                with rotate: start even if some Pods cannot receive the new value
   -w, --watch            with status
       --since TIME       with history: only what happened within 90s, 30m, 1h or 2d
       --timeout TIME     with uninstall and verify: how long it waits for the end (15m)
@@ -215,6 +216,7 @@ async function dispatch(args: readonly string[], cli: Cli): Promise<number> {
       timeout: { type: 'string', default: '15m' },
       yes: { type: 'boolean', short: 'y', default: false },
       delete: { type: 'boolean', default: false },
+      force: { type: 'boolean', default: false },
       internal: { type: 'boolean', default: false },
       watch: { type: 'boolean', short: 'w', default: false },
       port: { type: 'string', default: '8081' },
@@ -239,6 +241,7 @@ async function dispatch(args: readonly string[], cli: Cli): Promise<number> {
     throw new Misuse(`-o is text or json, not '${format}'`);
   if (values.watch && (command !== 'status' || format !== 'text')) throw new Misuse('-w goes with status, as text');
   if (values.delete && command !== 'leftovers') throw new Misuse('--delete goes with leftovers');
+  if (values.force && command !== 'rotate') throw new Misuse('--force is only valid with rotate');
   if (values.internal && command !== 'clouds-yaml') throw new Misuse('--internal goes with clouds-yaml');
   const since = values.since === undefined ? 0 : cli.clock.now() - spanIn('--since', values.since);
   const limitMs = spanIn('--timeout', values.timeout);
@@ -298,7 +301,7 @@ async function dispatch(args: readonly string[], cli: Cli): Promise<number> {
   }
   if (command === 'clouds-yaml') return cloudsYaml({ cli, client, all: asked.all, words, isInternal: values.internal });
   if (command === 'backup') return backup({ cli, client, all: asked.all, words, where });
-  if (command === 'rotate') return rotate(asked.all, words, cli, client);
+  if (command === 'rotate') return rotate(asked.all, words, cli, client, values.force);
   const entry = pick(cli.kinds, asked.all, words);
   if (command === 'adopt') return adopt(entry, cli, client, isSure);
   await one?.(entry, asked.all, format, cli, client);

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { Files } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { type Scope } from './engine/scope.ts';
+import { nodesStatus } from './engine/status/nodes.ts';
 import { applicationCredential } from './parts/access/application-credential.ts';
 import { brokerUser, brokerUserRemoval } from './parts/access/broker-user.ts';
 import { loggedIn, secretFor, type Credential } from './parts/access/credential.ts';
@@ -10,6 +11,7 @@ import { databaseFiles, databaseOf } from './parts/data/database.ts';
 import { databaseSecrets, generated, password } from './parts/data/secret.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
 import type { Schema } from './parts/data/schema.ts';
+import { countOf, nodesStatusOf } from './parts/nodes/counted.ts';
 import { metadataAgent, metadataAgentFiles } from './parts/nodes/neutron-node.ts';
 import { nodesStep } from './parts/nodes/node-part.ts';
 import { nodeRollout } from './parts/nodes/node-rollout.ts';
@@ -103,6 +105,8 @@ const schema: Schema<Spec> = {
 /** The agent follows the server, so it never runs a release that the schema migration rejects or has not reached. */
 const inUpgradeOrder = upgradeOrder<Spec>([{ ids: ['server'] }, { ids: ['metadata-agent'] }], 'same');
 
+const agent = metadataAgent<Spec>({ files, unless: missingNetwork });
+
 /** Neutron: networks, subnets, ports and routers, carried by OVN. */
 export const neutron = defineKind(
   {
@@ -110,7 +114,7 @@ export const neutron = defineKind(
     plural: 'neutrons',
     about: 'The networks of a cloud.',
     spec,
-    status: z.object(apiStatus),
+    status: z.object({ ...apiStatus, nodes: nodesStatus.optional() }),
     columns: [apiColumn],
     rules: [
       ...databaseRules,
@@ -147,7 +151,7 @@ export const neutron = defineKind(
           generated<Spec>({
             id: metadataSecretOf.id,
             keys: { [metadataSecretOf.key]: password(32) },
-            rotate: { as: 'metadata-secret' },
+            rotate: { as: 'metadata-secret', restarts: 'dependents' },
           }),
           ...apiCertificate('server'),
           configFiles<Spec>({
@@ -219,12 +223,12 @@ export const neutron = defineKind(
         ).map(inUpgradeOrder),
       },
       Bootstrapped: catalogStep<Spec>(entry),
-      NodesReady: nodesStep([metadataAgent<Spec>({ files, unless: missingNetwork })].map(inUpgradeOrder), 'network'),
+      NodesReady: nodesStep([inUpgradeOrder(agent)], 'network'),
     },
     cleanUp: [...cleanUpFor<Spec>(), brokerUserRemoval()],
     rebase: [acceptedNetworks, otherCatalog],
     conditions: certificateConditions,
-    status: (scope) => apiStatusOf(scope, endpoint(scope)),
+    status: (scope) => ({ ...apiStatusOf(scope, endpoint(scope)), nodes: nodesStatusOf(countOf(scope, agent)) }),
   },
 );
 

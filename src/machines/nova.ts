@@ -4,6 +4,7 @@ import type { Child, Files } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { tlsPort } from './engine/reached.ts';
 import { childName, type Scope } from './engine/scope.ts';
+import { nodesStatus } from './engine/status/nodes.ts';
 import { applicationCredential } from './parts/access/application-credential.ts';
 import { brokerUser, brokerUserRemoval } from './parts/access/broker-user.ts';
 import { granted, revoked, secretFor, type Credential } from './parts/access/credential.ts';
@@ -15,7 +16,8 @@ import { upgradeCheckScript } from './parts/openstack/cell-scripts.ts';
 import { databaseSecrets } from './parts/data/secret.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
 import { volumesOf } from './parts/data/volume.ts';
-import { countOf, counted } from './parts/nodes/counted.ts';
+import { countOf, counted, nodesStatusOf } from './parts/nodes/counted.ts';
+import { computesWithoutNetwork } from './parts/nodes/network-label.ts';
 import { hostJobs } from './parts/nodes/nova-hosts.ts';
 import { computeHosts, computeNode, computeNodes, hasEveryNode } from './parts/nodes/nova-node.ts';
 import { apiColumn, apiStatus, apiStatusOf, serviceUrl } from './parts/openstack/api.ts';
@@ -133,6 +135,7 @@ export const nova = defineKind(
       ...apiStatus,
       cellUUID: z.string().max(36).optional().describe('Identity of the cell in Nova’s own database.'),
       computes: z.string().max(16).optional().describe('How many computes are ready to run servers, of how many.'),
+      nodes: nodesStatus.optional(),
     }),
     columns: [{ name: 'Computes', jsonPath: '.status.computes' }, apiColumn],
     rules: novaRules,
@@ -236,7 +239,7 @@ export const nova = defineKind(
     rebase: [acceptedData, otherCatalog],
     conditions: (scope) => [computesAvailable(scope), ...certificateConditions(scope)],
     status: (scope) => ({
-      computes: computeCount(scope),
+      ...computeStatus(scope),
       ...apiStatusOf(scope, endpoint(scope)),
       ...(scope.record.answers['cell-setup'] === undefined ? {} : { cellUUID: scope.record.answers['cell-setup'] }),
     }),
@@ -248,11 +251,12 @@ const computesAvailable = counted<Spec>({
   many: 'computes',
   without: 'no server can be started',
   child: (scope) => (pretends(scope) ? compute : onNodes),
+  unusable: computesWithoutNetwork,
 });
 
-function computeCount(scope: Scope<Spec>): string {
-  const { ready, of } = countOf(scope, pretends(scope) ? compute : onNodes);
-  return `${ready}/${of}`;
+function computeStatus(scope: Scope<Spec>) {
+  const count = countOf(scope, pretends(scope) ? compute : onNodes, computesWithoutNetwork(scope)?.nodes);
+  return { computes: `${count.ready}/${count.total}`, ...(pretends(scope) ? {} : { nodes: nodesStatusOf(count) }) };
 }
 
 function endpoint(scope: Scope<Spec>): string {

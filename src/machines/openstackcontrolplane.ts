@@ -363,6 +363,7 @@ export const openStackControlPlane = defineKind(
     },
     conditions: (scope) => [
       ...saidBy(made(scope, nova, 'nova'), 'ComputesAvailable'),
+      ...saidBy(made(scope, ovnNetwork, 'ovn'), 'ChassisAvailable'),
       ...saidBy(made(scope, mariadb, 'mariadb'), 'BackedUp'),
     ],
     status: (scope) => {

@@ -3,6 +3,7 @@ import { Builtin } from '../kube/object.ts';
 import type { Child } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { childName, type Scope } from './engine/scope.ts';
+import { nodesStatus } from './engine/status/nodes.ts';
 import type { Unknown } from './parts/applied.ts';
 import { copiesOf, unlessOfCluster } from './parts/data/copies.ts';
 import {
@@ -18,7 +19,7 @@ import {
 import { northdLivenessCommand } from './parts/data/stale-clients.ts';
 import { transportSecret } from './parts/data/transport.ts';
 import { volumeOf } from './parts/data/volume.ts';
-import { counted } from './parts/nodes/counted.ts';
+import { counted, countOf, nodesStatusOf } from './parts/nodes/counted.ts';
 import { nodesStep } from './parts/nodes/node-part.ts';
 import { nodeRollout } from './parts/nodes/node-rollout.ts';
 import { ovnNodeParts } from './parts/nodes/ovn-node.ts';
@@ -135,11 +136,13 @@ const inUpgradeOrder = upgradeOrder<Spec>(
   'reverse',
 );
 
+const ovnController = (): Child<Spec> => onNodes.find(({ id }) => id === 'controller')!;
+
 const chassisAvailable = counted<Spec>({
   type: 'ChassisAvailable',
   many: 'chassis',
   without: 'no node carries the networks of servers',
-  child: () => onNodes.find(({ id }) => id === 'controller')!,
+  child: ovnController,
 });
 
 /** OVN: what the networks of a cloud should be (northbound), what that means for nodes (southbound), and northd between them. */
@@ -163,6 +166,7 @@ export const ovnNetwork = defineKind(
         .optional()
         .describe('The same by address, for programs that ask no DNS.'),
       dataID: z.string().max(64).optional().describe('Identity of the northbound data: the UID of the volume claim.'),
+      nodes: nodesStatus.optional(),
     }),
     columns: [{ name: 'Northbound', jsonPath: '.status.northboundDBEndpoint', priority: 1 }],
     rules: [
@@ -256,6 +260,7 @@ export const ovnNetwork = defineKind(
       ...known('southboundDBAddresses', addressOf(scope, south)),
       // Neutron puts its networks back where it is another than the one it knew.
       ...known('dataID', scope.record.volumes[`${north.id}-data`]),
+      nodes: nodesStatusOf(countOf(scope, ovnController())),
     }),
   },
 );

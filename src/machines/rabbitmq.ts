@@ -109,7 +109,7 @@ export const rabbitmq = defineKind(
               const claim = scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name });
               return claim === undefined ? undefined : `PersistentVolumeClaim/${name} holds a broker made with it`;
             },
-            rotate: { as: 'password', keys: ['password'] },
+            rotate: { as: 'password', restarts: 'dependents', keys: ['password'] },
           }),
           serverCertificate<Spec>(),
           configFiles<Spec>({ id: 'config', files }),

@@ -30,6 +30,7 @@ export function barrenScope(kind: Kind, cr: KubeObject): Scope<unknown> {
       get: () => undefined,
       isUnread: () => false,
       isServed: () => true,
+      nodesRunning: () => [],
       refusal: () => undefined,
       labelled: () => [],
       pods: () => [],
@@ -43,6 +44,7 @@ export function barrenScope(kind: Kind, cr: KubeObject): Scope<unknown> {
     attempts: {},
     kinds: [],
     referrer: undefined,
+    dependents: () => [],
     namespaceTerminating: false,
     definitionTerminating: false,
     peer: () => undefined,
@@ -70,6 +72,7 @@ function worldOf(cluster: Cluster, kind: Kind, cr: KubeObject): World {
     attempts: stored?.attempts ?? {},
     kinds: cluster.kinds,
     referrer: referrerOf(cluster, kind, cr),
+    dependents: () => [],
     namespaceTerminating: false,
     definitionTerminating: false,
     peer: (name, peer) => {
@@ -98,6 +101,7 @@ function lookupOf(cluster: Cluster, kind: Kind, cr: KubeObject): Lookup {
     },
     isUnread: () => false,
     isServed: () => true,
+    nodesRunning: () => [],
     refusal: () => undefined,
     labelled: (type) =>
       cluster

@@ -8,12 +8,12 @@ import { conditionOf, isReady, namespace, readyCloud } from './cloud.ts';
 export const computeNodes = ['n1', 'n2', 'n3', 'n4'];
 export const networkLabel = 'openstack.k8s.io/network';
 const labels = { [networkLabel]: `${namespace}.c-ovn`, 'openstack.k8s.io/compute': `${namespace}.c-nova` };
-const taint = { key: 'compute', effect: 'NoSchedule' } as const;
-/** The DaemonSets use the tolerations and ignore the nodeSelector. */
-const placement = {
-  nodeSelector: { 'kubernetes.io/hostname': 'control' },
+export const taint = { key: 'compute', effect: 'NoSchedule' } as const;
+/** Pins a service to one node. Its DaemonSets use the tolerations and ignore the nodeSelector. */
+export const placement = (node: string) => ({
+  nodeSelector: { 'kubernetes.io/hostname': node },
   tolerations: [{ key: taint.key, operator: 'Exists' }],
-};
+});
 const settings = { ...defaultSettings, allowPrivileged: true };
 
 export type NodeCloud = Awaited<ReturnType<typeof nodeCloud>>;
@@ -23,7 +23,8 @@ export type NodeCloud = Awaited<ReturnType<typeof nodeCloud>>;
  * on a fifth node, so losing a compute node affects only DaemonSet Pods.
  */
 export async function nodeCloud(spec: object = {}) {
-  const blocks = { ovnNetwork: placement, neutron: placement, nova: placement };
+  const block = placement('control');
+  const blocks = { ovnNetwork: block, neutron: block, nova: block };
   const cloud = await readyCloud([['OpenStackControlPlane', 'c', { ...blocks, ...spec }]], {
     nodes: [{ name: 'control' }, ...computeNodes.map((name) => ({ name, labels, taints: [taint] }))],
     namespaceLabels: { 'pod-security.kubernetes.io/enforce': 'privileged' },

@@ -56,6 +56,7 @@ export function scopeWith<Spec = object>(given: Partial<Given<Spec>> = {}): Scop
       get: (type, ref) => objects.find((object) => object.kind === type.kind && object.metadata.name === ref.name),
       isUnread: (type, ref) => given.unread?.includes(`${type.kind}/${ref.name}`) === true,
       isServed: () => true,
+      nodesRunning: () => [],
       refusal: (uid) => given.refusals?.[uid],
       labelled: (type) => objects.filter((object) => object.kind === type.kind),
       pods: (_, labels) =>

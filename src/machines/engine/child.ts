@@ -34,6 +34,11 @@ export interface Child<Spec> {
   readonly isPrivileged?: boolean;
   /** What to write in the annotation `rotate` to have its data made anew. */
   readonly rotates?: string | readonly string[];
+  /**
+   * Set if a rotation invalidates the old value at once. The rotation then starts only while the Pods that use the value can
+   * be replaced: those of this resource (`self`), or also those of the resources that use it (`dependents`).
+   */
+  readonly rotationRestarts?: 'self' | 'dependents' | undefined;
   /** Objects of other owners that it reads; each is watched by name. */
   readonly foreign?: (scope: Scope<Spec>) => readonly Foreign[];
 }

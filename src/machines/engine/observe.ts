@@ -11,6 +11,7 @@ import { Locks } from './locks.ts';
 import { fact, fold, type Facts, type Lifecycle, type StepFact } from './machine/facts.ts';
 import { selectorFor } from './ownership.ts';
 import type { Resource } from './resource.ts';
+import { isGatedRotation, pendingRotation } from './rotation-gate.ts';
 import { type Attempts, type Scope, type SecretView } from './scope.ts';
 import { peerTrouble, type Serving } from './status/peers.ts';
 import { servingOf } from './status/serving.ts';
@@ -67,13 +68,16 @@ export function observe(kind: Kind, cr: Resource<unknown>, world: World): View {
       }),
     );
     seen.push(...found);
-    const findings = found.map(({ finding }) => finding);
+    const findings = found.map(withoutGatedRotation).map(({ finding }) => finding);
     const folded: StepFact = inEnding(fold(findings, need), ending);
     isOpen ||= folded.is !== 'done';
     steps[name] = folded;
   }
   const findings = seen.map(({ finding }) => finding);
-  const dues = ending === undefined ? duesOf(seen) : new Map<string, readonly Due[]>();
+  const rotation = seen.find(({ child, finding }) => isGatedRotation(child, finding));
+  const pending = rotation && pendingRotation(cr, rotation.child, Object.values(steps), world);
+  const actionable = pending === undefined ? seen : seen.map(withoutGatedRotation);
+  const dues = ending === undefined ? duesOf(actionable) : new Map<string, readonly Due[]>();
   const deletion = lifecycle === 'deleting' ? deletionOf(kind, scope, world) : undefined;
   for (const [step, due] of Object.entries(deletion?.dues ?? {})) dues.set(step, due);
   const all = [...findings, ...(deletion?.findings ?? [])];
@@ -83,7 +87,7 @@ export function observe(kind: Kind, cr: Resource<unknown>, world: World): View {
     deletion?.lesson ?? {},
     ...all.map((finding) => finding.learned ?? {}),
   );
-  const conditions = kind.plan.conditions?.({ ...scope, record: learned }) ?? [];
+  const conditions = [...(kind.plan.conditions?.({ ...scope, record: learned }) ?? []), ...(pending ? [pending] : [])];
   const wakes = [...all, ...conditions].flatMap(({ wakeAt }) => wakeAt ?? []);
   return {
     facts: { lifecycle, steps, deletion: deletion?.facts ?? untouched },
@@ -105,6 +109,12 @@ export function observe(kind: Kind, cr: Resource<unknown>, world: World): View {
     conditions,
     tolerated: toleratedIn(kind, scope),
   };
+}
+
+/** A rotation that has not started must not make its resource unready, because it waits for that resource to be Ready. */
+function withoutGatedRotation(seen: Seen): Seen {
+  const { due: _, ...finding } = seen.finding;
+  return isGatedRotation(seen.child, seen.finding) ? { ...seen, finding } : seen;
 }
 
 /** For the subresource `scale`. */

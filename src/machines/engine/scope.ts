@@ -67,6 +67,8 @@ export interface Lookup {
   refusal(uid: string): string | undefined;
   /** Objects of this type that carry the labels of this resource, whoever made them. */
   labelled(type: ResourceType): readonly KubeObject[];
+  /** Returns the names of the nodes that have a Pod of a component of another resource in the namespace. */
+  nodesRunning(resource: Pick<Peer, 'kind' | 'name'>, component: string): readonly string[];
   /** Pods that carry all these labels. */
   pods(namespace: string, labels: Readonly<Record<string, string>>): readonly KubeObject[];
 }

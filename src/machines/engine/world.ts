@@ -21,6 +21,8 @@ export interface World {
   readonly kinds: readonly Kind[];
   /** The other resource that refers to this one, as `Keystone/keystone`. */
   readonly referrer: string | undefined;
+  /** Returns the custom resources whose spec refers to this one. */
+  readonly dependents: () => readonly KubeObject[];
   readonly namespaceTerminating: boolean;
   /** The definition of its kind is being deleted, and all of the kind with it. */
   readonly definitionTerminating: boolean;

@@ -10,6 +10,7 @@ import { childName, type Attempts, type Lookup, type Scope, type UnreadView } fr
 import { settledIn } from '../../machines/engine/settled.ts';
 import { storedLedger, storedStatus } from '../../machines/engine/status/stored.ts';
 import type { World } from '../../machines/engine/world.ts';
+import { nodeNamesOf } from '../../machines/parts/pods/daemon-set.ts';
 import type { Caches } from '../caches/caches.ts';
 import { mostSpecBytes } from '../caches/slim.ts';
 import type { ReconcileContext } from './context.ts';
@@ -97,6 +98,12 @@ export async function worldFor(
     isServed: (type) => caches.isServed(type),
     refusal: (uid) => context.refusals.of(uid),
     labelled: (type) => caches.ofOwner(type, namespace, kind.declaration.kind, cr.metadata.name),
+    nodesRunning: (peer, component) =>
+      nodeNamesOf(
+        caches
+          .ofOwner(Builtin.Pod, namespace, peer.kind, peer.name)
+          .filter(({ metadata }) => metadata.labels?.[Label.component] === component),
+      ),
     pods: (_, labels) =>
       pods.filter((pod) => Object.entries(labels).every(([name, value]) => pod.metadata.labels?.[name] === value)),
   };
@@ -117,6 +124,7 @@ export async function worldFor(
     attempts: memory?.attempts ?? stored?.attempts ?? {},
     // Only one that is being deleted waits for others.
     referrer: cr.metadata.deletionTimestamp === undefined ? undefined : referrerOf(caches, kinds, kind, cr),
+    dependents: () => dependentsOf(caches, kinds, cr),
     ...ending,
     ...(place.isDoubtful ? { unproven: [unproven(kind, cr)] } : {}),
     peer: (name, peer) => {
@@ -162,6 +170,19 @@ export function secretsOf(kind: Kind, cr: Resource<unknown>, verb?: 'generate' |
   return membersOf(secrets, scope)
     .map((child) => child.nameIn(scope))
     .filter((name) => name !== '');
+}
+
+/** Returns the custom resources whose spec refers to `cr`. */
+function dependentsOf(caches: Caches, kinds: readonly Kind[], cr: KubeObject): KubeObject[] {
+  const { namespace = '', name } = cr.metadata;
+  return kinds.flatMap((kind) => {
+    const uses = Object.values(kind.plan.uses ?? {}).filter((use) => use.kind === cr.kind);
+    if (uses.length === 0) return [];
+    return caches.inNamespace(kind.type, namespace).filter((other) => {
+      const parsed = parse(kind, other);
+      return typeof parsed !== 'string' && uses.some((use) => use.ref(parsed.spec) === name);
+    });
+  });
 }
 
 /** Another resource of the namespace that names this one, or a Secret that goes with it, as `Kind/name`. */

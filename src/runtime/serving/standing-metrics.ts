@@ -1,15 +1,27 @@
 import type { KubeObject } from '../../kube/object.ts';
 import type { Kind } from '../../machines/engine/kind.ts';
+import { nodesStatus } from '../../machines/engine/status/nodes.ts';
 import { storedStatus } from '../../machines/engine/status/stored.ts';
 
 /** Those that people alert on. */
-const told = new Set(['Ready', 'Available', 'Stalled', 'ComputesAvailable', 'ChassisAvailable', 'CertificateExpiring']);
+const told = new Set([
+  'Ready',
+  'Available',
+  'Stalled',
+  'ComputesAvailable',
+  'ChassisAvailable',
+  'CertificateExpiring',
+  'RotationPending',
+]);
 
 const help = {
   machine_instances: 'Resources by the state of their machine',
   machine_condition: 'Conditions of each resource: 1 where True, else 0',
   machine_not_serving_seconds: 'For how long a resource that was Ready has not done its work; 0 while it does',
   machine_job_failures: 'How often a Job has failed in a row',
+  openstack_operator_nodes: 'Number of nodes of a resource, including unreachable nodes',
+  openstack_operator_nodes_ready: 'Number of nodes of a resource that are reachable and ready',
+  openstack_operator_node_unreachable: 'Always 1. Exists for each unreachable node of a resource',
 } as const;
 
 /**
@@ -26,6 +38,9 @@ export function standingMetrics(
     machine_condition: [],
     machine_not_serving_seconds: [],
     machine_job_failures: [],
+    openstack_operator_nodes: [],
+    openstack_operator_nodes_ready: [],
+    openstack_operator_node_unreachable: [],
   };
   for (const one of kinds) {
     const { kind } = one.declaration;
@@ -45,6 +60,12 @@ export function standingMetrics(
       lines.machine_not_serving_seconds.push(`{${resource}} ${Math.max(0, now - since) / 1000}`);
       for (const [job, { failures }] of Object.entries(status?.machine.attempts ?? {}))
         lines.machine_job_failures.push(`{${resource},job="${labelValue(job)}"} ${failures}`);
+      const nodes = nodesOf(cr);
+      if (nodes === undefined) continue;
+      lines.openstack_operator_nodes.push(`{${resource}} ${nodes.total}`);
+      lines.openstack_operator_nodes_ready.push(`{${resource}} ${nodes.ready}`);
+      for (const node of new Set(nodes.unreachable))
+        lines.openstack_operator_node_unreachable.push(`{${resource},node="${labelValue(node, 253)}"} 1`);
     }
     for (const [state, count] of states)
       lines.machine_instances.push(`{kind="${kind}",state="${labelValue(state)}"} ${count}`);
@@ -57,7 +78,12 @@ export function standingMetrics(
     .join('');
 }
 
+function nodesOf(cr: KubeObject) {
+  const nodes = (cr['status'] as { nodes?: unknown } | undefined)?.nodes;
+  return nodes === undefined ? undefined : nodesStatus.safeParse(nodes).data;
+}
+
 /** Names of objects need none of this; whoever may write a status may write anything there. */
-function labelValue(text: string): string {
-  return text.slice(0, 64).replaceAll(/["\\\n]/g, '_');
+function labelValue(text: string, maxLength = 64): string {
+  return text.slice(0, maxLength).replaceAll(/["\\\n]/g, '_');
 }

@@ -200,6 +200,7 @@ const maxUnavailable = 'nodeRollout.maxUnavailable';
 
 export const nodeRollout: Field = {
   mistakes: [
+    ...group('nodeRollout', {}).mistakes,
     ...[0, -1, 10_000, '0%', '101%', '1.5', 'all', ''].map((value) =>
       wrong(maxUnavailable, value, rule('string(self).matches(')),
     ),

@@ -95,6 +95,26 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     commands: ['kubectl get nodes', describe],
     more: 'nodes.md#unreachable-nodes',
   },
+  NodeUnreachable: {
+    isForPeople: true,
+    about:
+      'A node is unreachable. Rollouts skip it, and it is updated when it returns. If it stays down, evacuate its instances. To remove it permanently, delete the Node.',
+    commands: ['kubectl get nodes'],
+    more: 'nodes.md#unreachable-nodes',
+  },
+  NetworkLabelMissing: {
+    isForPeople: true,
+    about:
+      'A compute node does not run the OVN agents, so its instances cannot get a port. Add the network label that the message names.',
+    commands: ['kubectl get nodes -L openstack.k8s.io/compute,openstack.k8s.io/network'],
+    more: 'nodes.md',
+  },
+  RolloutBlocked: {
+    about:
+      'A requested rotation has not started, because some Pods could not receive the new credential. It starts automatically when the resources that use the credential are Ready. To start it regardless, repeat the rotate command with --force.',
+    commands: ['kubectl openstack why -n $NS'],
+    more: 'nodes.md#rotate-credentials',
+  },
   TooManyUnreachableNodes: {
     isForPeople: true,
     about:

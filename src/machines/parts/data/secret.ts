@@ -32,6 +32,8 @@ interface Generated<Spec> {
     readonly everyHours?: (spec: Spec) => number;
     /** Why it would change nothing, where a person has given what is used instead. */
     readonly unless?: (spec: Spec) => string | undefined;
+    /** See `Child.rotationRestarts`. */
+    readonly restarts?: Child<Spec>['rotationRestarts'];
     /** Those of the keys that are made anew; all of them by default. */
     readonly keys?: readonly string[];
     /** Other keys that can be rotated on request. Each of them is a rotation target with the name of the key. */
@@ -50,6 +52,7 @@ export function generated<Spec>(part: Generated<Spec>): Child<Spec> {
     verb: 'generate',
     holds: 'data',
     ...(part.rotate === undefined ? {} : { rotates: [part.rotate.as, ...(part.rotate.separateKeys ?? [])] }),
+    rotationRestarts: part.rotate?.restarts,
     nameIn: (scope) => childName(scope, part.id),
     look: (scope) => lookGenerated(scope, part, child),
   };
@@ -329,6 +332,7 @@ export function databaseSecrets<Spec extends DatabaseSpec>(): Child<Spec>[] {
       keys: { password: password(32) },
       rotate: {
         as: 'db-password',
+        restarts: 'self',
         unless: ({ database: { secretName } }) =>
           secretName &&
           `the password is that of Secret/${secretName}, which spec.database.secretName names; change it there`,

@@ -23,6 +23,9 @@ export interface NeutronSpec extends Imaged, Secured {
   readonly novaMetadataHost: string;
 }
 
+/** The component name of the metadata agent, and the suffix of its DaemonSet. */
+export const metadataAgentId = 'metadata-agent';
+
 const key = 'neutron_ovn_metadata_agent.ini';
 const path = `/etc/neutron/${key}`;
 const rootwrap = 'sudo neutron-rootwrap /etc/neutron/rootwrap.conf';
@@ -67,7 +70,7 @@ export function metadataAgent<Spec extends NeutronSpec>(part: {
 }): Child<Spec> {
   return nodePart(
     daemonSet<Spec>({
-      id: 'metadata-agent',
+      id: metadataAgentId,
       image: agentImage,
       unless: part.unless,
       config: (scope) => sourceOf(scope, part.files, key, `${agent(scope).name}.json`),

@@ -64,7 +64,7 @@ export function servicePassword<Spec>(): Child<Spec> {
   return generated<Spec>({
     id: 'service-password',
     keys: { password: password(32), 'cache-key': password(32) },
-    rotate: { as: 'service-password', keys: ['password'], separateKeys: ['cache-key'] },
+    rotate: { as: 'service-password', restarts: 'self', keys: ['password'], separateKeys: ['cache-key'] },
   });
 }
 

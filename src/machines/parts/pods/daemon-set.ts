@@ -53,7 +53,7 @@ export function daemonPodsOf<Spec>(scope: Scope<Spec>, component: string, live: 
   const reachable = pods.filter((pod) => !unreachable.includes(pod));
   const { desiredNumberScheduled = 0 } = (live?.['status'] ?? {}) as { desiredNumberScheduled?: number };
   // The DaemonSet does not count a node that has an untolerated NoSchedule taint, although its Pod stays.
-  const occupied = nodeNamesOf([...unreachable, ...reachable.filter(isReady)]).length;
+  const occupied = nodeNamesOf(pods).length;
   return {
     reachable,
     unreachable,

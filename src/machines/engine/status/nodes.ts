@@ -1,0 +1,19 @@
+import { z } from 'zod';
+
+/** Bounds the size of the status. */
+export const MAX_LISTED_NODES = 64;
+
+/** The field `status.nodes` of each kind that runs Pods on labeled nodes. The metrics are derived from it. */
+export const nodesStatus = z
+  .object({
+    ready: z.int().describe('Number of nodes that are reachable and ready.'),
+    total: z.int().describe('Number of nodes, including unreachable nodes.'),
+    unreachable: z
+      .array(z.string().max(253))
+      .max(MAX_LISTED_NODES)
+      .optional()
+      .describe(`Names of the unreachable nodes. Lists at most ${MAX_LISTED_NODES}.`),
+  })
+  .describe('State of the nodes that are labeled for this resource.');
+
+export type NodesStatus = z.output<typeof nodesStatus>;

@@ -1,0 +1,31 @@
+import { Builtin } from '../../../kube/object.ts';
+import { GROUP } from '../../engine/resource.ts';
+import { childName, type Scope } from '../../engine/scope.ts';
+import { listNodes } from '../pods/daemon-rollout.ts';
+import type { UnusableNodes } from './counted.ts';
+import { metadataAgentId } from './neutron-node.ts';
+import { computeHosts } from './nova-node.ts';
+
+/**
+ * Returns the ready computes of a Nova that are not network nodes. Neutron cannot bind a port on such a host.
+ *
+ * Neutron's metadata agent runs on every network node, so its Pods identify them. A change of Neutron's `status.nodes`
+ * triggers the reconcile of Nova. Returns undefined while the agent is disabled or lacks one of its Pods.
+ */
+export function computesWithoutNetwork<Spec>(scope: Scope<Spec>): UnusableNodes | undefined {
+  const { namespace, lookup } = scope;
+  const neutron = scope.peer('network');
+  const agent = lookup.get(Builtin.DaemonSet, { namespace, name: childName(neutron, metadataAgentId) });
+  const status = (agent?.['status'] ?? {}) as { observedGeneration?: number; desiredNumberScheduled?: number };
+  const networkNodes = new Set(lookup.nodesRunning(neutron, metadataAgentId));
+  if (status.observedGeneration === undefined || networkNodes.size < (status.desiredNumberScheduled ?? 0))
+    return undefined;
+
+  const nodes = computeHosts(scope).filter((node) => !networkNodes.has(node));
+  if (nodes.length === 0) return undefined;
+  const { ovnRef = 'ovn' } = (neutron.object?.['spec'] ?? {}) as { ovnRef?: string };
+  const message =
+    `instances on ${listNodes(nodes)} cannot get a network port; ` +
+    `add the node label ${GROUP}/network=${namespace}.${ovnRef}, and check the tolerations of Neutron and OVN`;
+  return { nodes, reason: 'NetworkLabelMissing', message };
+}
