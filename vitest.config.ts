@@ -43,7 +43,7 @@ const integration: ProjectOptions[] = [
   {
     name: 'integration:config-escaping',
     // These files need a Python environment with all OpenStack services for each release.
-    ...testFiles('config-escaping', { nightlyOnly: ['clouds-yaml', 'options', 'releases'] }),
+    ...testFiles('config-escaping', { nightlyOnly: ['clouds-yaml', 'options', 'releases', 'upgrade-programs'] }),
     globalSetup: ['test/config-escaping/setup.ts'],
     ...timeout(15),
   },

@@ -357,7 +357,7 @@ spec:
                   type: object
                   properties:
                     secretName:
-                      description: A Secret of yours with a whole URL (rabbit://user:password@host:5672/vhost) under the key `transport_url`; rabbitmqRef is not used then.
+                      description: Name of a Secret whose key `transport_url` holds the URL of an external broker (rabbit://user:password@host:5672/vhost). Every host needs a user, a password and a port. IPv6 addresses are not supported. Overrides rabbitmqRef.
                       type: string
                       maxLength: 63
                       x-kubernetes-validations:

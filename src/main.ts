@@ -25,7 +25,7 @@ const usage = `openstack-operator: brings up and runs OpenStack on Kubernetes
   --distro NAME            second half of the image tags (${defaultSettings.distro})
   --release RELEASE        of OpenStack, for new clouds (${standardRelease}); what exists stays as it is
   --pull-secret NAME       Secret for pulling images, in each cloud's namespace
-  --job-deadline SECONDS   after which a Job counts as failed (${defaultSettings.jobDeadlineSeconds})
+  --job-deadline SECONDS   deadline for Jobs other than migrations (${defaultSettings.jobDeadlineSeconds})
   --allow-privileged       run the parts that need root on nodes, in namespaces that enforce Pod Security privileged
   --workers N              resources worked on at once, of one namespace at most half of them (16)
   --no-leader-elect        do not wait for the lead: only where one process runs

@@ -60,6 +60,21 @@ describe('A release that takes something away from the schema', () => {
     expect(running()).toEqual([madeUp, madeUp]);
   });
 
+  it('rejects a rollback while the contract migration runs, and does not delete its Job', async () => {
+    cloud.world.behave((pod) => pod.metadata.name.startsWith('keystone-db-contract'), { runMs: 600_000 });
+    await ask(madeUp);
+    await until(() => (jobOf('db-contract')?.['status'] as { ready?: number } | undefined)?.ready === 1);
+    const uid = jobOf('db-contract')?.metadata.uid;
+    await ask(before);
+    await until(() => conditionOf(jobOf('db-contract'), 'Complete') !== undefined || !jobOf('db-contract'));
+    expect(jobOf('db-contract')?.metadata.uid).toBe(uid);
+    expect(conditionOf(keystone(), 'Stalled')?.reason).toBe('ReleaseRefused');
+    expect(running()).toEqual([madeUp, madeUp]);
+    await ask(madeUp);
+    await ready(madeUp);
+    expect(jobOf('db-contract')?.metadata.uid).toBe(uid);
+  });
+
   it('goes back until then, and takes nothing away while its Pods do not come up', async () => {
     const undo = cloud.world.behave(
       (pod) => textOf(pod).includes(`:${madeUp}-`) && !pod.metadata.name.includes('db-'),

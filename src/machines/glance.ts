@@ -7,6 +7,7 @@ import { loggedIn, secretFor } from './parts/access/credential.ts';
 import { acceptedData, databaseFiles, databaseOf } from './parts/data/database.ts';
 import { databaseSecrets } from './parts/data/secret.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
+import { releaseFor } from './parts/data/releases.ts';
 import type { Schema } from './parts/data/schema.ts';
 import { volume } from './parts/data/volume.ts';
 import { apiColumn, apiStatus, apiStatusOf, serviceUrl } from './parts/openstack/api.ts';
@@ -51,9 +52,22 @@ const image = (scope: Scope<Spec>): string => imageFor(scope, 'glance-api');
 
 const entry: CatalogEntry<Spec> = { type: 'image', name: 'glance', roles: ['service'], url: endpoint };
 
+/**
+ * In Glance 33.0.0 (2026.2), `glance-status` always exits with 255: it reads the option `enabled_backends` without
+ * importing the module that registers it. With that module imported, all checks run.
+ */
+function statusCommand(release: string): readonly string[] {
+  if (release !== '2026.2') return [bin('glance-status')];
+  return [
+    bin('python3'),
+    '-c',
+    'import sys, glance.common.config, glance.cmd.status as status; sys.exit(status.main())',
+  ];
+}
+
 const schema: Schema<Spec> = {
   image,
-  status: () => [bin('glance-status'), '--config-file', conf],
+  status: (scope) => [...statusCommand(releaseFor(scope)), '--config-file', conf],
   program: (scope, phase) => ({
     user,
     command: [bin('glance-manage'), '--config-file', conf, ...(phase === undefined ? ['db_sync'] : ['db', phase])],

@@ -105,7 +105,8 @@ const schema: Schema<Spec> = {
   program: (scope, phase) => ({
     user,
     command: [bin('keystone-manage'), '--config-file', conf, 'db_sync', ...(phase === undefined ? [] : [`--${phase}`])],
-    mounts: mounts(scope),
+    // `keystone-status` loads the token provider, which exits without its keys.
+    mounts: [...mounts(scope), ...keyMounts(scope)],
   }),
 };
 

@@ -156,11 +156,7 @@ describe('every Pod of every kind', () => {
         return [...named].filter((path) => !isThere(path, files)).map((path) => `${name}: ${path}`);
       }),
     );
-    // Who makes tables opens no token.
-    expect(missing).toEqual([
-      'Job/keystone-db-sync: /etc/keystone/fernet-keys',
-      'Job/keystone-db-sync: /etc/keystone/credential-keys',
-    ]);
+    expect(missing).toEqual([]);
   });
 
   it.each(Object.entries(options))('finds in Secret %s what its service cannot do without', (file, sections) => {

@@ -11,7 +11,6 @@ import { granted, revoked, secretFor, type Credential } from './parts/access/cre
 import { consoleProxy, consoleSecret, consoleService, vncPort } from './parts/openstack/consoles.ts';
 import { novaRules, novaSpec as spec } from './parts/openstack/nova-spec.ts';
 import { acceptedData, onDatabase, trustedIdentity } from './parts/data/database.ts';
-import { dataKey } from './parts/data/schema.ts';
 import { upgradeCheckScript } from './parts/openstack/cell-scripts.ts';
 import { databaseSecrets } from './parts/data/secret.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
@@ -27,6 +26,13 @@ import { portsOf } from './parts/tls/api-tls.ts';
 import { missingIdentity, servicePassword } from './parts/openstack/identity.ts';
 import { messagingPorts, messagingSecret, messagingUse } from './parts/openstack/messaging.ts';
 import { conf, novaDatabases, novaFiles, ports, serverOf } from './parts/openstack/nova-files.ts';
+import {
+  computeVersionsJob,
+  onlineMigrations,
+  rpcPinEnv,
+  unfinishedUpgrade,
+  upgradedAfter,
+} from './parts/openstack/nova-upgrade.ts';
 import { withChassis } from './parts/openstack/pretended-chassis.ts';
 import { catalogStep, cleanUpFor, databaseStep, schemaStep } from './parts/openstack/steps.ts';
 import { optional } from './parts/optional.ts';
@@ -35,7 +41,7 @@ import { budget } from './parts/pods/budget.ts';
 import { job } from './parts/pods/job.ts';
 import { directPod, siblingImage, type Mount, type Program } from './parts/pods/pod-spec.ts';
 import { podsOf } from './parts/pods/pods.ts';
-import { bin, collectingSeldom, configMounts, connectedProbes } from './parts/pods/program.ts';
+import { bin, configMounts, connectedProbes } from './parts/pods/program.ts';
 import { service } from './parts/pods/service.ts';
 import { uwsgiProgram } from './parts/pods/uwsgi.ts';
 import { statefulSet } from './parts/pods/stateful-set.ts';
@@ -111,9 +117,9 @@ const computing = [
   optional(onNodes, (scope) => unlessPretends(scope, false)),
 ];
 
-const controlling = [
-  daemon('conductor'),
-  daemon('scheduler'),
+const rpcServers = [daemon('conductor'), daemon('scheduler')];
+
+const frontends = [
   api('api', ports.api),
   api('metadata', ports.metadata),
   control('novncproxy', (scope) => {
@@ -121,6 +127,14 @@ const controlling = [
     return { ...proxy, mounts: [...mounts(scope), ...proxy.mounts] };
   }),
 ];
+
+const controlling = [...rpcServers, ...frontends.map((frontend) => upgradedAfter(rpcServers, frontend))];
+
+const upgrade = {
+  controlServices: controlling,
+  computes,
+  container: (scope: Scope<Spec>) => ({ image: image(scope), user, mounts: mounts(scope) }),
+};
 
 const credentials: readonly Credential<Spec>[] = [applicationCredential, brokerUser('service', 'compute')];
 
@@ -172,6 +186,7 @@ export const nova = defineKind(
         image,
         plain: novaDatabases,
         status: () => [bin('python3'), '-c', upgradeCheckScript, bin('nova-status'), '--config-file', conf],
+        upgradeBlocker: unfinishedUpgrade,
         program: (scope) => managing(scope, 'db-sync', 'schema.sh'),
         counts: (scope) => Object.fromEntries(Object.entries(controls).map(([id, name]) => [id, imageOf(scope, name)])),
       }),
@@ -206,15 +221,7 @@ export const nova = defineKind(
         about: 'Every compute is known to its cell, and the data is that of the image.',
         needs: ['database', 'identity', 'messaging', 'placement'],
         apply: [
-          job<Spec>({
-            id: 'online-migrations',
-            alone: onDatabase,
-            key: (scope) => dataKey(scope, 'online-migrations', image(scope)),
-            program: (scope) => ({
-              ...managing(scope, 'online-migrations', 'schema.sh'),
-              command: collectingSeldom([bin('nova-manage'), '--config-file', conf, 'db', 'online_data_migrations']),
-            }),
-          }),
+          ...onlineMigrations<Spec>(upgrade),
           service<Spec>({
             id: 'compute-service',
             suffix: 'compute',
@@ -231,6 +238,7 @@ export const nova = defineKind(
             storage: () => ({ size: '1Gi' }),
           }),
           ...hostJobs<Spec>({ computes, wanted: hostsOf, there, isComplete, program: managing, url: endpoint }),
+          computeVersionsJob<Spec>(upgrade),
           ...revoked(credentials, [...controlling, ...computing]),
         ],
       },
@@ -321,14 +329,17 @@ function control(
     image: (scope) => imageOf(scope, controls[id]),
     ...(id === 'novncproxy' ? { isAside: true } : {}),
     config: (scope) => sourceOf(scope, files, 'nova.conf', ...reads),
-    pod: (scope) =>
-      directPod(scope, {
+    pod: (scope) => {
+      const container = program(scope);
+      return directPod(scope, {
         name: id,
         image: imageOf(scope, controls[id]),
         user,
         placement: scope.cr.spec,
-        ...program(scope),
-      }),
+        ...container,
+        env: { ...container.env, ...rpcPinEnv(scope) },
+      });
+    },
   });
 }
 

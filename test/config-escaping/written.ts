@@ -4,6 +4,7 @@ import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../../src/kube/object.ts';
 import type { Child } from '../../src/machines/engine/child.ts';
 import type { Kind } from '../../src/machines/engine/kind.ts';
+import type { Ledger } from '../../src/machines/engine/ledger.ts';
 import type { Scope } from '../../src/machines/engine/scope.ts';
 import { testHands } from '../support/hands.ts';
 import { digest, live, mariadbSaying, scopeWith } from '../support/scope.ts';
@@ -41,11 +42,11 @@ export async function filesOf(given: Given, place: Place = (text) => text): Prom
 }
 
 /** What a Job's container runs, its environment, and what it reads of the files that are mounted one by one: path → text. */
-export async function programOf(given: Given, id: string, place: Place) {
+export async function programOf(given: Given, id: string, place: Place, checkpoint: Partial<Ledger> = {}) {
   const child = childOf(given.kind, id);
   const objects = [...secretsOf(given), live(Builtin.Secret, `${given.name}-config`)];
   // To be undone, a thing must have been done.
-  const record = child.undoes === undefined ? {} : { dataID: 'd1', jobs: { [child.undoes]: {} } };
+  const record = child.undoes === undefined ? checkpoint : { dataID: 'd1', jobs: { [child.undoes]: {} } };
   const { due, message } = child.look(scopeOf(given, { objects, record }));
   if (due?.verb !== 'create') throw new Error(`${given.kind.declaration.kind}/${given.name}: ${id}: ${message}`);
   const { containers, volumes = [] } = (due.object['spec'] as { template: { spec: V1PodSpec } }).template.spec;
@@ -61,11 +62,17 @@ export async function programOf(given: Given, id: string, place: Place) {
       const secret = volumes.find((volume) => volume.name === name)?.secret?.secretName;
       return secret === undefined || subPath === undefined ? [] : [[place(mountPath), valueOf(secret, subPath)]];
     });
+  const directoryFiles = () =>
+    volumeMounts.flatMap(({ name, mountPath, subPath }): [string, string][] => {
+      const secret = volumes.find((volume) => volume.name === name)?.secret?.secretName;
+      if (secret === undefined || subPath !== undefined) return [];
+      return Object.keys(secrets[secret] ?? {}).map((key) => [place(`${mountPath}/${key}`), valueOf(secret, key)]);
+    });
   const variables = env.map(({ name, value, valueFrom }): [string, string] => {
     const { name: secret = '', key = '' } = valueFrom?.secretKeyRef ?? {};
     return [name, value === undefined ? valueOf(secret, key) : place(value)];
   });
-  return { command: command.map(place), env: Object.fromEntries(variables), files };
+  return { command: command.map(place), env: Object.fromEntries(variables), files, directoryFiles };
 }
 
 function childOf(kind: Kind, id: string): Child<unknown> {

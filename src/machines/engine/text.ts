@@ -54,9 +54,18 @@ function encode(value: string, { secret, key, as }: SecretRef): string {
 /** MariaDB takes 4,094 bytes of an option file as a line, and what is after them as the next option. */
 const longestOption = 1024;
 
-/** `rabbit://user:password@host:5672,…/vhost`. In a password that is not escaped, oslo.messaging's own error would quote it. */
-const brokers =
-  /^rabbit:\/\/(?:[^\s/?#@,]*@)?(?:[\w.-]+|\[[\da-f:]+\])(?::\d+)?(?:,(?:[^\s/?#@,]*@)?(?:[\w.-]+|\[[\da-f:]+\])(?::\d+)?)*(?:\/\S*)?$/i;
+const brokerHost = String.raw`[^\s/?#@,:[\]]+:[^\s/?#@,[\]]*@[\w.-]+:\d+`;
+
+/**
+ * `rabbit://user:password@host:5672,…/vhost?query`. oslo.messaging would quote an unescaped password in its error.
+ *
+ * Nova rebuilds the URL from its parts for the cell mapping (`CellMapping._format_url`). That turns a missing part into
+ * `None`, and drops the brackets of an IPv6 address and the leading slashes of the virtual host.
+ */
+const brokers = new RegExp(
+  String.raw`^rabbit://${brokerHost}(?:,${brokerHost})*(?://|/(?!/)[^\s?#]*)?(?:\?[^\s#]*)?$`,
+  'i',
+);
 
 /** Whether it is of keys or certificates as a file has them. */
 export function isPem(value: string): boolean {
@@ -74,7 +83,10 @@ function refusal(value: string, as: SecretRef['as']): string | undefined {
   if (as === 'ini') return undefined;
   if (as === 'broker') {
     if (brokers.test(value)) return undefined;
-    return 'is no URL of a RabbitMQ; write rabbit://user:password@host:5672/vhost, with %2F, %3F, %23 and %40 for /, ?, # and @ in a password';
+    return (
+      'must have the form rabbit://user:password@host:5672/vhost. Specify a user, a password and a port for every host, ' +
+      'use a DNS name instead of an IPv6 address, and percent-encode / ? # @ , [ ] in the password and the virtual host'
+    );
   }
   if (value === '') return 'is empty, and a user of the database needs a password; write one';
   // PyMySQL sends a password as Latin-1, MariaDB's client as it is, and SQL is read in the charset of the connection.

@@ -79,6 +79,10 @@ it.each(way.map((to, index) => ({ from: [first, ...way][index] ?? '', to })))(
   async ({ from, to }) => {
     // The schemas of the others have been there.
     const moving = to === next ? ['nova'] : services;
-    await goes(from, to, { nova: { release: null } }, services, [...schemas(...moving), 'nova-online-migrations']);
+    await goes(from, to, { nova: { release: null } }, services, [
+      ...schemas(...moving),
+      'nova-compute-versions',
+      'nova-online-migrations',
+    ]);
   },
 );

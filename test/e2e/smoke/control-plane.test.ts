@@ -104,7 +104,7 @@ describe('The minimal control plane', () => {
       },
       // Glance stores images on a ReadWriteOnce volume, so its only Pod stops before the next one starts.
       mayFail: ['glance', 'image bytes'],
-      reruns: [...services.map((service) => `${service}-db-sync`), 'nova-online-migrations'],
+      reruns: [...services.map((service) => `${service}-db-sync`), 'nova-compute-versions', 'nova-online-migrations'],
       seconds: 400,
     });
 

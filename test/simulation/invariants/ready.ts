@@ -83,8 +83,8 @@ const clustered: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
 /** A Job that has to have run with the image of the spec, wherever there is such a one. */
 const ofImage: readonly string[] = ['db-sync', 'online-migrations'];
 
-/** Those that never run where no compute is gone, and OVN has lost nothing. */
-const ifNeeded: readonly string[] = ['db-contract', 'forget-hosts', 'ovn-sync'];
+/** Jobs that run only after a release upgrade, the removal of a compute node or the loss of OVN's data. */
+const ifNeeded: readonly string[] = ['compute-versions', 'db-contract', 'forget-hosts', 'ovn-sync'];
 
 /** Why a resource is not Ready though it says so; undefined when all is well. */
 export interface Witness {

@@ -194,7 +194,8 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   },
   JobSlow: {
     isForPeople: true,
-    about: 'A Job takes unusually long, mostly for a lock or a server that does not answer: read what it is at.',
+    about:
+      'A Job has been running for more than 10 minutes. It may be waiting for a lock or an unresponsive server. Check its log. The operator never stops a migration.',
     commands: [logs, describe],
   },
   JobSuspended: {
@@ -224,7 +225,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   ReleaseRefused: {
     isForPeople: true,
     about:
-      'The image is of an unknown release, older than the data that it would read, or too far from it: name another.',
+      'The release is unknown, older than the data or too far ahead of it, or the previous upgrade has not completed. Set the release that the message names.',
     more: 'upgrade.md',
     commands: [edit],
   },

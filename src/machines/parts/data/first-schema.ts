@@ -11,11 +11,13 @@ const password = '/etc/database/password';
  * One that is still marked has never been of use to anybody, and is emptied.
  */
 const program = `import json
+import signal
 import subprocess
 import sys
 
 import sqlalchemy
 
+signal.signal(signal.SIGTERM, lambda *_: sys.exit("Terminated before the migration started. The schema is unchanged."))
 host, user, names, status, *command = sys.argv[1:]
 status = json.loads(status)
 with open("${password}", encoding="utf-8") as file:
@@ -42,9 +44,14 @@ with engine.connect() as connection:
             continue
         unfinished.append(name)
 if status:
-    # 0 is well, 1 has warnings, 255 is an error of the check itself, as that of Glance 33.
-    if subprocess.run([*status, "upgrade", "check"], check=False).returncode == 2:
-        sys.exit("nothing was changed: see above what has to be done before the upgrade")
+    check = subprocess.run([*status, "upgrade", "check"], check=False, stdout=subprocess.PIPE, text=True, errors="replace")
+    print(check.stdout, end="", flush=True)
+    # oslo.upgradecheck exits with 1 for warnings, but so does Python for an uncaught exception.
+    has_only_warnings = check.returncode == 1 and "Result: Warning" in check.stdout
+    if check.returncode != 0 and not has_only_warnings:
+        sys.exit(f"The upgrade check failed with exit code {check.returncode}. The schema is unchanged. Fix the error above.")
+# The migration inherits this setting, so it can finish within the grace period of a deleted Pod.
+signal.signal(signal.SIGTERM, signal.SIG_IGN)
 is_newer = False
 with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace") as running:
     for line in running.stdout:

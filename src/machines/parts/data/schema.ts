@@ -1,7 +1,7 @@
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import type { Child, Finding } from '../../engine/child.ts';
-import { bareKey, isOutlived, keyText, parseKey, type Key, type Lesson } from '../../engine/ledger.ts';
+import { bareKey, isOutlived, keyText, overtake, parseKey, type Key, type Lesson } from '../../engine/ledger.ts';
 import { isOwn, objectFor } from '../../engine/ownership.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import { optional } from '../optional.ts';
@@ -25,7 +25,9 @@ export interface Schema<Spec> {
   readonly program: (scope: Scope<Spec>, phase?: Phase) => Omit<Program, 'name' | 'image'>;
   readonly plain?: readonly string[] | undefined;
   /** The service's `…-status`, which knows what has to be done before an upgrade. */
-  readonly status: () => readonly string[];
+  readonly status: (scope: Scope<Spec>) => readonly string[];
+  /** Returns the reason why the service cannot start an upgrade yet, or undefined if it can. */
+  readonly upgradeBlocker?: (scope: Scope<Spec>) => Blocked | undefined;
   /**
    * Deployments and their images, of services that refuse to start once one of them was of a later release: there is a way
    * back until the first is replaced.
@@ -45,15 +47,16 @@ export function schemaJob<Spec extends Imaged & DatabaseSpec>(part: Schema<Spec>
   const child = job<Spec>({
     id,
     alone: onDatabase,
+    isMigration: true,
     key: (scope) => {
       const key = dataKey(scope, id, part.image(scope));
-      return isBlocked(key) ? key : (refusedRelease(scope, part.image(scope)) ?? key);
+      return isBlocked(key) ? key : (refusedRelease(scope, part.image(scope)) ?? part.upgradeBlocker?.(scope) ?? key);
     },
     program: (scope) => {
       const isFirst = !isUpgrade(scope);
       const phase = !isFirst && takesAway(scope.kind, releaseFor(scope)) ? 'expand' : undefined;
       const program = { name: id, image: part.image(scope), ...part.program(scope, phase) };
-      return fromTheBeginning(databaseOf(scope, part.plain), program, isFirst ? [] : part.status());
+      return fromTheBeginning(databaseOf(scope, part.plain), program, isFirst ? [] : part.status(scope));
     },
     learn: (scope): Lesson => ({ release: releaseFor(scope), answers: { [id]: undefined } }),
   });
@@ -87,6 +90,7 @@ export function contractJob<Spec extends Imaged & DatabaseSpec>(
   const child = job<Spec>({
     id: contractID,
     alone: onDatabase,
+    isMigration: true,
     key: (scope) => {
       const database = trustedIdentity(scope);
       return typeof database === 'string' ? { release: releaseFor(scope), database } : database;
@@ -100,7 +104,7 @@ export function contractJob<Spec extends Imaged & DatabaseSpec>(
       // A rollout is complete while Pods of before still answer what they were asked.
       // mutation-site: contract-ignores-terminating-pods
       const leaving = running.flatMap(({ id: of }) => podsOf(scope, of)).find(isLeaving);
-      if (open === undefined && leaving === undefined) return child.look(scope);
+      if (open === undefined && leaving === undefined) return withStartRecorded(child.look(scope));
       const by = { kind: 'Job', name: child.nameIn(scope) };
       const [kind, name] = open === undefined ? ['Pod', leaving?.metadata.name] : [open.kind, open.name];
       return waiting(by, `Job/${by.name} waits for ${kind}/${name}`, 'Waiting');
@@ -110,6 +114,13 @@ export function contractJob<Spec extends Imaged & DatabaseSpec>(
     if (takesAway(scope.kind, releaseFor(scope))) return undefined;
     return { reason: 'NotNeeded', message: 'this release takes nothing away from the schema' };
   });
+}
+
+/** Records the contract migration before its Job is created, because a rollback is unsafe from that moment. */
+function withStartRecorded(found: Finding): Finding {
+  if (found.due?.verb !== 'create') return found;
+  const noted = { jobs: { [contractID]: overtake(parseKey(found.key) ?? {}) } };
+  return { ...found, due: { ...found.due, noted } };
 }
 
 /** What a run of this Job stands for that brings data to an image; on data of a newer release the last one stands. */

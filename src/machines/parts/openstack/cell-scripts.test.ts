@@ -66,7 +66,7 @@ describe('the cell', () => {
   });
 
   it('fails with what Nova says where it is refused', () => {
-    shell.write('cells', 'other|u1|{scheme}://{username}:{password}@{hostname}:{port}/{path}|'.concat(template));
+    shell.write('cells', `other|u1|${template}|${template}`);
     expect(setUp()).toMatchObject({ status: 1, stdout: expect.stringContaining('already exists for cell') });
   });
 

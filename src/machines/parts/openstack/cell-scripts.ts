@@ -79,7 +79,7 @@ found=$(printf '%s\\n' "$cells" |
   awk -F '|' -v name="$CELL" '{ gsub(/ /, "", $2); gsub(/ /, "", $3) } $2 == name { print $3; exit }')
 if [ -z "$found" ]; then
   said=$(manage cell_v2 create_cell --verbose --name "$CELL" \\
-    --transport-url '{scheme}://{username}:{password}@{hostname}:{port}/{path}' \\
+    --transport-url '{scheme}://{username}:{password}@{hostname}:{port}/{path}?{query}' \\
     --database_connection '{scheme}://{username}:{password}@{hostname}:{port}/{path}?{query}') || { printf '%s\\n' "$said"; exit 1; }
   found=$(printf '%s\\n' "$said" | tail -n 1)
 fi

@@ -18,7 +18,7 @@ export const messagingFields = {
       secretName: objectName('a Secret in this namespace')
         .optional()
         .describe(
-          'A Secret of yours with a whole URL (rabbit://user:password@host:5672/vhost) under the key `transport_url`; rabbitmqRef is not used then.',
+          'Name of a Secret whose key `transport_url` holds the URL of an external broker (rabbit://user:password@host:5672/vhost). Every host needs a user, a password and a port. IPv6 addresses are not supported. Overrides rabbitmqRef.',
         ),
     })
     .prefault({})

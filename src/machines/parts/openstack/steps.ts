@@ -2,6 +2,7 @@ import type { Child } from '../../engine/child.ts';
 import type { Step } from '../../engine/kind.ts';
 import { databaseJob, dropJob, type DatabaseSpec } from '../data/database.ts';
 import { contractJob, schemaJob, type Schema } from '../data/schema.ts';
+import { withMigrationBudget } from '../pods/migration.ts';
 import type { PublicSpec } from './api.ts';
 import { catalogJob, catalogRemovalJob, type CatalogEntry } from './catalog.ts';
 
@@ -21,7 +22,7 @@ export function schemaStep<Spec extends DatabaseSpec>(part: Schema<Spec>): Step<
   return {
     about: 'The schema is that of the image.',
     needs: ['database'],
-    apply: [schemaJob<Spec>(part)],
+    apply: withMigrationBudget(schemaJob<Spec>(part)),
   };
 }
 
@@ -30,7 +31,7 @@ export function onSchema<Spec extends DatabaseSpec>(
   schema: Schema<Spec>,
   running: readonly Child<Spec>[],
 ): readonly Child<Spec>[] {
-  return [...running, contractJob(schema, running)];
+  return [...running, ...withMigrationBudget(contractJob(schema, running))];
 }
 
 /** Bootstrapped: it builds on nothing but Keystone. */

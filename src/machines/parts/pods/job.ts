@@ -18,6 +18,8 @@ import { differenceIn } from '../applied.ts';
 import { broughtBack } from '../restored.ts';
 import { patientVariables } from '../time-outs.ts';
 import { failure, replaced } from './job-failure.ts';
+import { jobProgress } from './job-progress.ts';
+import { migrationPod } from './migration.ts';
 import { directPod, type Placement, type Program } from './pod-spec.ts';
 import { missingPods, notLetIn } from './missing-pods.ts';
 import {
@@ -53,6 +55,8 @@ interface Task<Spec> {
   readonly after?: Child<Spec>;
   /** What it works on, where only one Job may at a time. */
   readonly alone?: string;
+  /** The Job must not be interrupted: it has no deadline and resists eviction. Declare it with `withMigrationBudget`. */
+  readonly isMigration?: true;
 }
 
 /**
@@ -127,7 +131,6 @@ function hasSucceeded(live: KubeObject, pods: readonly KubeObject[]): boolean {
 }
 
 interface JobStatus {
-  startTime?: string;
   conditions?: JobCondition[];
 }
 
@@ -261,26 +264,13 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
     const { refusal: _, ...rest } = missing;
     return { is: 'progressing', settled: false, message, by, ...notLetIn, ...rest, ...kept };
   }
-  return { is: 'progressing', settled: false, by, ...runningSince(scope, live), ...missing, ...kept };
-}
-
-/** Most end within a minute; what is looked at by now is mostly a lock, or a server that does not answer. */
-const slowMs = 10 * 60_000;
-
-function runningSince<Spec>(
-  scope: Scope<Spec>,
-  live: KubeObject,
-): Pick<Finding, 'reason' | 'message' | 'since' | 'wakeAt'> {
-  const name = `Job/${live.metadata.name}`;
-  const since = Date.parse((live['status'] as JobStatus | undefined)?.startTime ?? '');
-  if (Number.isNaN(since)) return { reason: 'JobRunning', message: `${name} is running` };
-  const [slowFrom, until] = [since + slowMs, since + scope.settings.jobDeadlineSeconds * 1000];
-  if (scope.now < slowFrom) return { reason: 'JobRunning', message: `${name} is running`, since, wakeAt: slowFrom };
-  const [began, ends] = [since, until].map((at) => new Date(at).toISOString().slice(0, 19));
   return {
-    reason: 'JobSlow',
-    message: `${name} is running since ${began}Z, which is unusually long; it is ended at ${ends}Z and tried again`,
-    since,
+    is: 'progressing',
+    settled: false,
+    by,
+    ...jobProgress(scope, live, pods, task.isMigration === true),
+    ...missing,
+    ...kept,
   };
 }
 
@@ -351,6 +341,7 @@ function manifest<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>
   const object = objectFor(scope, child, task.id);
   const { metadata } = object;
   const [program, patient] = [task.program(scope), patientVariables(scope)];
+  const protection = task.isMigration === true ? migrationPod : undefined;
   const env = patient && { env: { ...patient, ...program.env } };
   return {
     ...object,
@@ -368,13 +359,17 @@ function manifest<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>
       completions: 1,
       parallelism: 1,
       podReplacementPolicy: 'Failed',
-      activeDeadlineSeconds: scope.settings.jobDeadlineSeconds,
+      ...(protection === undefined ? { activeDeadlineSeconds: scope.settings.jobDeadlineSeconds } : {}),
       template: {
         metadata: {
           labels: { ...selectorFor(scope, task.id), [Label.managedBy]: MANAGED_BY, ...outOfMesh.labels },
-          annotations: outOfMesh.annotations,
+          annotations: { ...outOfMesh.annotations, ...protection?.annotations },
         },
-        spec: directPod(scope, { placement: scope.cr.spec as Placement, ...program, ...env }, 'Never'),
+        spec: directPod(
+          scope,
+          { placement: scope.cr.spec as Placement, ...program, ...env, ...protection?.program },
+          'Never',
+        ),
       },
     },
   };

@@ -1,0 +1,93 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import {
+  conditionOf,
+  isReady,
+  keystoneStack,
+  namespace,
+  readyCloud,
+  type TestCloud,
+} from '../../test/support/cloud.ts';
+import { Builtin } from '../kube/object.ts';
+import { evict } from '../sandbox/http/eviction.ts';
+import { recordAt } from '../sandbox/json.ts';
+import { Annotation } from './engine/annotations.ts';
+import { defaultSettings } from './engine/settings.ts';
+
+const migrationMs = 3 * defaultSettings.jobDeadlineSeconds * 1000;
+let cloud: TestCloud;
+let operator: { kill(): void };
+let podName: string;
+
+const keystone = () => cloud.cr('Keystone', 'keystone');
+const migrationPod = () => cloud.get(Builtin.Pod, podName);
+const patch = (change: object) =>
+  cloud.admin.mergePatch(cloud.typeOf('Keystone'), { namespace, name: 'keystone' }, change);
+const until = async (condition: () => boolean) =>
+  expect(await cloud.clock.until(condition, 2 * migrationMs)).toBe(true);
+
+async function expectMigrationToSucceed(): Promise<void> {
+  await until(() => recordAt(migrationPod(), 'status')['phase'] !== 'Running');
+  expect(migrationPod()).toMatchObject({ status: { phase: 'Succeeded' } });
+  expect(migrationPod()?.metadata.deletionTimestamp).toBeUndefined();
+}
+
+beforeEach(async () => {
+  cloud = await readyCloud(keystoneStack);
+  operator = await cloud.start();
+  const old = cloud.get(Builtin.Job, 'keystone-db-sync')?.metadata.uid;
+  cloud.world.behave((pod) => pod.metadata.name.startsWith('keystone-db-sync'), { runMs: migrationMs });
+  await patch({ spec: { release: '2026.2' } });
+  await until(() => {
+    const job = cloud.get(Builtin.Job, 'keystone-db-sync');
+    return job?.metadata.uid !== old && recordAt(job, 'status')['ready'] === 1;
+  });
+  const pods = cloud.world.api.store.list(Builtin.Pod, namespace).map(({ metadata }) => metadata.name);
+  podName = pods.find((name) => name.startsWith('keystone-db-sync')) ?? '';
+});
+afterEach(() => {
+  operator.kill();
+  cloud.world.stop();
+});
+
+describe('A running schema migration', () => {
+  it('is reported as slow and then as stalled, but is not killed at the Job deadline', async () => {
+    await until(() => conditionOf(keystone(), 'Ready')?.reason === 'JobSlow');
+    expect(conditionOf(keystone(), 'Stalled')?.status).toBe('False');
+    await until(() => conditionOf(keystone(), 'Stalled')?.status === 'True');
+    expect(conditionOf(keystone(), 'Stalled')?.reason).toBe('JobSlow');
+    await expectMigrationToSucceed();
+    await until(() => isReady(keystone()));
+  });
+
+  it('cannot be evicted, and leaves no PodDisruptionBudget behind', async () => {
+    expect(() => evict(cloud.world.api, { namespace, name: podName }, { dryRun: false })).toThrow(
+      expect.objectContaining({ code: 429 }),
+    );
+    await expectMigrationToSucceed();
+    await until(() => isReady(keystone()) && cloud.get(Builtin.PodDisruptionBudget, 'keystone-db-sync') === undefined);
+  });
+
+  it('opts out of node scale-down and has a day to finish after a deletion', () => {
+    expect(migrationPod()).toMatchObject({
+      metadata: {
+        annotations: {
+          'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false',
+          'karpenter.sh/do-not-disrupt': 'true',
+        },
+      },
+      spec: { terminationGracePeriodSeconds: 86_400 },
+    });
+  });
+
+  it.each([
+    ['a rollback', { spec: { release: '2026.1' } }],
+    ['another image', { spec: { image: 'quay.io/openstack.kolla/keystone:2026.2-other' } }],
+    ['a scheduling change', { spec: { tolerations: [{ operator: 'Exists' }] } }],
+    ['a database password rotation', { metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } } }],
+    ['a retry request', { metadata: { annotations: { [Annotation.retry]: '1' } } }],
+  ])('is not deleted after %s', async (_, change) => {
+    await patch(change);
+    await expectMigrationToSucceed();
+    await until(() => isReady(keystone()));
+  });
+});

@@ -1,0 +1,56 @@
+import { chmodSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { keystone } from '../../src/machines/keystone.ts';
+import { prepareSchemaJob } from './schema-job.ts';
+import { Server } from './server.ts';
+
+/* The `db-sync` Job of an upgrade, with a real MariaDB and substitutes for `keystone-status` and `keystone-manage`. */
+
+let server: Server;
+let runJob: Awaited<ReturnType<typeof prepareSchemaJob>>;
+const path = (name: string) => join(server.folder, 'bin', name);
+
+beforeAll(async () => {
+  server = await Server.start('root');
+  mkdirSync(path(''));
+  writeProgram('python3', `#!/bin/sh\nexec ${process.env['TEST_PYTHON']} "$@"\n`);
+  runJob = await prepareSchemaJob(server, keystone, { release: '2026.2', bin: path('') });
+});
+afterAll(() => server.stop());
+
+function writeProgram(name: string, text: string): void {
+  writeFileSync(path(name), text);
+  chmodSync(path(name), 0o755);
+}
+
+/** Runs the Job. `check` is shell code. `migration` is Python code that runs before the migration completes. */
+async function upgrade(check: string, migration = '') {
+  rmSync(path('migrated'), { force: true });
+  writeProgram('keystone-status', `#!/bin/sh\n${check}\n`);
+  writeProgram('keystone-manage', `import os, signal\n${migration}\nopen("${path('migrated')}", "w").close()\n`);
+  const { code } = await runJob('2026.1');
+  return { succeeded: code === 0, migrated: existsSync(path('migrated')) };
+}
+
+it.each([
+  ['succeeds', 'echo "| Result: Success |"'],
+  ['reports only warnings', 'echo "| Result: Warning |"; exit 1'],
+])('migrates the schema when the upgrade check %s', async (_, check) => {
+  expect(await upgrade(check)).toEqual({ succeeded: true, migrated: true });
+});
+
+it.each([
+  ['reports a failure', 'echo "| Result: Warning |"; echo "| Result: Failure |"; exit 2'],
+  ['crashes', 'exit 255'],
+  ['raises an exception at startup', 'echo "Traceback (most recent call last):" >&2; exit 1'],
+  ['is killed', 'kill -KILL $$'],
+  ['is running when the Pod is deleted', 'kill -TERM $PPID'],
+])('does not migrate the schema when the upgrade check %s', async (_, check) => {
+  expect(await upgrade(check)).toEqual({ succeeded: false, migrated: false });
+});
+
+it('completes a migration that is running when the Pod is deleted', async () => {
+  const terminate = 'for pid in (os.getppid(), os.getpid()): os.kill(pid, signal.SIGTERM)';
+  expect(await upgrade('exit 0', terminate)).toEqual({ succeeded: true, migrated: true });
+});
