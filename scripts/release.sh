@@ -25,10 +25,7 @@ skopeo copy --quiet --retry-times 3 --dest-tls-verify=$tls --digestfile "$out/di
 digest=$(cat "$out/digest")
 cp dist/kubectl-openstack "$out"
 
-chart=$(mktemp -d); trap 'rm -rf "$chart"' EXIT
-cp -rL charts/openstack-operator "$chart"
-sed -i "s|^  repository: .*|  repository: $to/openstack-operator|; s|^  tag: .*|  tag: '$version'|; s|^  digest: .*|  digest: $digest|" "$chart/openstack-operator/values.yaml"
-"$helm" package "$chart/openstack-operator" --version "$version" --app-version "$version" --destination "$out"
+scripts/package-chart.sh charts/openstack-operator "$version" "$to/openstack-operator" "$digest" "$out"
 "$helm" push $http "$out/openstack-operator-$version.tgz" "oci://$to/charts"
 # The image has its Debian packages where scanners look for them; this list has them as well.
 tar -xOf "$(find "$image_home" -name 'base-*.tar')" --wildcards './var/lib/dpkg/status.d/?*' | awk -F': ' '/^(Package|Version|Architecture): / {of[$1] = $2}

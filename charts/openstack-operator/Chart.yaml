@@ -6,3 +6,8 @@ version: 0.1.0
 appVersion: 0.1.0
 kubeVersion: '>=1.31.0-0'
 keywords: [openstack, operator, cloud]
+# scripts/package-chart.sh writes the image of a release here. It must not be in values.yaml, because
+# `helm upgrade --reuse-values` replaces the default values of the new chart with the old ones.
+annotations:
+  openstack.k8s.io/image-repository: openstack-operator
+  openstack.k8s.io/image-digest: ''

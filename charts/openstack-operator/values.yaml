@@ -1,7 +1,9 @@
-# The operator's own image. A release names it by digest, which wins over the tag.
+# Overrides for the operator image. By default, the chart runs the image of its own release, by digest.
 image:
-  repository: openstack-operator
-  tag: dev
+  # Set only the repository to pull the image of the release from a mirror.
+  repository: ''
+  # A tag or a digest pins the image, also across chart upgrades. The digest takes precedence.
+  tag: ''
   digest: ''
 # Secrets with which nodes pull it: [{name: …}].
 imagePullSecrets: []

@@ -21,8 +21,7 @@
 {{- range $field := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" -}}
 {{- with index $values $field }}{{ $_ := set $pod $field . }}{{ end -}}
 {{- end -}}
-{{- $tag := ternary (print ":" $values.image.tag) (print "@" $values.image.digest) (empty $values.image.digest) -}}
-{{- $_ := set $container "image" (print $values.image.repository $tag) -}}
+{{- $_ := set $container "image" (include "openstack-operator.image" .) -}}
 {{- $_ := set $container.resources.requests "memory" (printf "%vMi" $values.memory.request) -}}
 {{- $_ := set $container.resources.requests "cpu" $values.cpuRequest -}}
 {{- $_ := set $container.resources.limits "memory" (printf "%vMi" $values.memory.limit) -}}
@@ -36,4 +35,22 @@
 {{- end -}}
 {{- if $clouds.allowPrivileged }}{{ $args = append $args "--allow-privileged" }}{{ end -}}
 {{- $_ := set $container "args" (concat $args $values.extraArgs) -}}
+{{- end -}}
+
+{{- /* The operator image: the overrides in the values, or else the image of the release from Chart.yaml. */ -}}
+{{- define "openstack-operator.image" -}}
+{{- $image := .values.image -}}
+{{- $released := .chart.Annotations -}}
+{{- $digest := $image.digest -}}
+{{- if not (or $digest $image.tag) }}{{ $digest = index $released "openstack.k8s.io/image-digest" }}{{ end -}}
+{{- $image.repository | default (index $released "openstack.k8s.io/image-repository") -}}
+{{- if $digest }}@{{ $digest }}{{ else }}:{{ $image.tag | default "dev" }}{{ end -}}
+{{- end -}}
+
+{{- /*
+The values as YAML, completed with the defaults of this chart. After `helm upgrade --reuse-values`, .Values lacks the keys
+that the previous chart did not have. Templates cannot read values.yaml, so defaults.yaml is a symbolic link to it.
+*/ -}}
+{{- define "openstack-operator.values" -}}
+{{- mergeOverwrite (.Files.Get "defaults.yaml" | fromYaml) .Values | toYaml -}}
 {{- end -}}

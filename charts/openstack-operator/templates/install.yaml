@@ -2,6 +2,7 @@
 What `kubectl apply -k crds/` and `kubectl apply -k config/` (or config/namespaced/) install, file by file; values.yaml
 says what may differ. CRDs are no part of what `helm uninstall` takes: with them every cloud would go.
 */ -}}
+{{- $values := include "openstack-operator.values" . | fromYaml -}}
 {{- range $path, $text := .Files.Glob "definitions/*s.yaml" }}
 ---
 {{- $definition := fromYaml (toString $text) }}
@@ -9,18 +10,18 @@ says what may differ. CRDs are no part of what `helm uninstall` takes: with them
 {{ toYaml $definition }}
 {{- end }}
 {{- $files := list "namespaced/generated.yaml" }}
-{{- if eq .Values.scope "Cluster" }}
+{{- if eq $values.scope "Cluster" }}
 {{- $files = list "rbac/generated.yaml" "rbac/viewer.yaml" "admission/images.yaml" "policy/account.yaml" "policy/namespaces.yaml" "policy/status.yaml" }}
 {{- end }}
 {{- $files = concat $files (list "operator/allowed-images.yaml" "operator/deployment.yaml") }}
-{{- if .Values.networkPolicy }}
+{{- if $values.networkPolicy }}
 {{- $files = append $files "operator/network.yaml" }}
 {{- end }}
 {{- range $file := $files }}
 {{- range splitList "\n---\n" ($.Files.Get (print "config/" $file)) }}
 ---
 {{- $object := fromYaml . }}
-{{- include "openstack-operator.set" (dict "object" $object "values" $.Values "namespace" $.Release.Namespace) }}
+{{- include "openstack-operator.set" (dict "object" $object "values" $values "chart" $.Chart "namespace" $.Release.Namespace) }}
 {{ toYaml $object }}
 {{- end }}
 {{- end }}
