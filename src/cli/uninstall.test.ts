@@ -136,6 +136,24 @@ describe('kubectl openstack uninstall', () => {
     expect(out).not.toContain('kubectl delete -k');
   });
 
+  it('does not report a resource as Ready while a foreign finalizer holds it', async () => {
+    await bringUp();
+    const metadata = { finalizers: ['openstack.k8s.io/operator', 'example.com/backup'] };
+    await cloud.admin.mergePatch(cloud.typeOf('Keystone'), { namespace, name: 'keystone' }, { metadata });
+    expect(await say('uninstall', '--yes', '--timeout', '1m')).toBe(1);
+    expect(out).not.toContain('✓ Keystone/keystone');
+    expect(isReady(cloud.cr('Keystone', 'keystone'))).toBe(false);
+  });
+
+  it('does not report a terminating resource as Ready while the operator is down', async () => {
+    const operator = await cloud.start();
+    await cloud.apply('Memcached', 'memcached');
+    expect(await cloud.clock.until(() => isReady(cloud.cr('Memcached', 'memcached')))).toBe(true);
+    operator.kill();
+    expect(await say('uninstall', '--yes', '--timeout', '1m')).toBe(1);
+    expect(out).not.toContain('✓');
+  });
+
   it('says that nobody lets go where there is no operator', async () => {
     await cloud.apply('Memcached', 'memcached', {}, { finalizers: ['openstack.k8s.io/operator'] });
     expect(await say('uninstall', '--yes', '--timeout', '2m')).toBe(1);

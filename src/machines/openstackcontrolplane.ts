@@ -19,8 +19,8 @@ import type { MessagingSpec } from './parts/openstack/messaging.ts';
 import { endpointsOf, publicChildren } from './parts/openstack/public-endpoints.ts';
 import { publicApis, publicEndpoints } from './parts/openstack/public-spec.ts';
 import { between, inTurn, type Held } from './parts/data/in-turn.ts';
-import { newRelease, releaseSaid, standardRelease, type Imaged } from './parts/data/releases.ts';
-import { blockOf, resource, ruled, standing, standingOf, type ResourcePart } from './parts/resource.ts';
+import { newRelease, standardRelease, type Imaged } from './parts/data/releases.ts';
+import { blockOf, currentRelease, resource, ruled, standing, standingOf, type ResourcePart } from './parts/resource.ts';
 import { deletionPolicy, networkPolicy, ref, release } from './parts/spec.ts';
 import { placement } from './placement.ts';
 import { rabbitmq } from './rabbitmq.ts';
@@ -124,8 +124,8 @@ function releaseOfAll(scope: Scope<Spec>): string {
   return (
     spec.release ??
     (spec.keystone as Imaged).release ??
-    releaseSaid(made(scope, keystone, 'keystone')) ??
-    releaseSaid(made(scope, mariadb, 'mariadb')) ??
+    currentRelease(scope, { kind: keystone, id: 'keystone' }) ??
+    currentRelease(scope, { kind: mariadb, id: 'mariadb' }) ??
     newRelease(scope)
   );
 }
@@ -152,9 +152,11 @@ function isOfItsOwn({ cr }: Scope<Spec>, id: string): boolean {
 
 /** What holds data below the services stays at the release it was made of: no release of theirs moves it. */
 function releaseIn(scope: Scope<Spec>, kind: Kind, id: string): Imaged {
-  const own = infrastructure.includes(kind) ? made(scope, kind, id) : undefined;
-  if (own === undefined) return { release: heldIn(scope, kind, id)?.at ?? releaseOfAll(scope) };
-  const release = releaseSaid(own);
+  const release = currentRelease(scope, { kind, id });
+  const exists = made(scope, kind, id) !== undefined;
+  // A recreated child starts at the release of its data.
+  if (!exists) return { release: release ?? releaseOfAll(scope) };
+  if (!infrastructure.includes(kind)) return { release: heldIn(scope, kind, id)?.at ?? releaseOfAll(scope) };
   return release === undefined ? {} : { release };
 }
 

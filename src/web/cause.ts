@@ -27,7 +27,9 @@ export function wayFrom(summary: Summary, find: (ref: Ref) => Summary | undefine
   const way: [Summary, ...Summary[]] = [summary];
   const seen = new Set([keyFor(summary)]);
   for (let last = summary; ;) {
-    const next = last.ready === 'True' || last.cause === undefined ? undefined : find(last.cause);
+    // A resource that needs manual action is the root cause, even if its message names another resource.
+    const isRoot = last.ready === 'True' || last.cause === undefined || last.cause.needs === 'Person';
+    const next = isRoot ? undefined : find(last.cause);
     if (next === undefined || next.ready === 'True' || seen.has(keyFor(next))) return way;
     seen.add(keyFor(next));
     way.push(next);

@@ -52,11 +52,17 @@ export function summaryOf(kind: Kind, cr: KubeObject, now?: number): Summary {
   const status = storedStatus(cr);
   const { metadata } = cr;
   const conditions = status?.conditions ?? conditionsOf(cr);
-  const ready = conditions.find(({ type }) => type === 'Ready');
+  const stored = conditions.find(({ type }) => type === 'Ready');
+  // The status predates the deletion if the operator has not reconciled the resource since.
+  const isStale = metadata.deletionTimestamp !== undefined && stored?.status === 'True';
+  const ready = isStale ? ({ ...stored, status: 'False', reason: 'Deleting' } as const) : stored;
   const stalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
   const failures = Math.max(0, ...Object.values(status?.machine.attempts ?? {}).map(({ failures }) => failures));
   const paused = metadata.annotations?.[Annotation.paused] === 'true';
-  const waitingFor = status?.waitingFor ?? text((cr['status'] as { waitingFor?: unknown } | undefined)?.waitingFor);
+  const waitingFor =
+    status?.waitingFor ??
+    text((cr['status'] as { waitingFor?: unknown } | undefined)?.waitingFor) ??
+    (metadata.deletionTimestamp === undefined ? undefined : 'it is being deleted');
   const retryAt = status?.machine.retryAt;
   // It stays in its last state when something of it breaks; people ask since when it is broken.
   const broken = status?.machine.state === 'Ready' && ready?.status === 'False' ? status.conditions : [];

@@ -111,12 +111,17 @@ function lookupOf(cluster: Cluster, kind: Kind, cr: KubeObject): Lookup {
   };
 }
 
-function referrerOf(cluster: Cluster, kind: Kind, cr: KubeObject): string | undefined {
+function referrerOf(cluster: Cluster, kind: Kind, cr: KubeObject): World['referrer'] {
   for (const user of cluster.kinds) {
     for (const use of Object.values(user.plan.uses ?? {})) {
       if (use.kind !== kind.declaration.kind) continue;
       const found = cluster.list(user.type, {}).find((other) => use.ref(parsed(user, other).spec) === cr.metadata.name);
-      if (found !== undefined) return `${found.kind}/${found.metadata.name}`;
+      if (found !== undefined)
+        return {
+          kind: found.kind,
+          name: found.metadata.name,
+          isTerminating: found.metadata.deletionTimestamp !== undefined,
+        };
     }
   }
   return undefined;

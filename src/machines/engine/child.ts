@@ -28,6 +28,8 @@ export interface Child<Spec> {
   readonly look: (scope: Scope<Spec>) => Finding;
   /** Of a resource that is made: what is to become of its data as it goes, by what is wanted now. */
   readonly policyIn?: (scope: Scope<Spec>) => string | undefined;
+  /** For a child that is a custom resource: whether the spec of its parent asks for it. */
+  readonly isDesired?: (scope: Scope<Spec>) => boolean;
   /** Of a claim: whether a StatefulSet has made this one again for it, and so without a proof. */
   readonly isRemade?: (scope: Scope<Spec>, live: KubeObject) => boolean;
   /** It has root on nodes. */

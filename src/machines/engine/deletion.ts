@@ -6,9 +6,11 @@ import type { Kind } from './kind.ts';
 import { outlive, parseKey, type Key, type Lesson } from './ledger.ts';
 import { fact, fold, type DeletionStep, type Facts, type StepFact } from './machine/facts.ts';
 import { controllerOf, isOurs, metadataFor } from './ownership.ts';
+import { transferToParent, willBeRecreated } from './recreation.ts';
 import { GROUP } from './resource.ts';
 import type { Scope } from './scope.ts';
-import type { World } from './world.ts';
+import { storedStatus } from './status/stored.ts';
+import type { Referrer, World } from './world.ts';
 
 /** How far a deletion is, and what it has to do. */
 export interface Deletion {
@@ -27,6 +29,7 @@ const withPods: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet', '
  */
 export function deletionOf(kind: Kind, scope: Scope<unknown>, world: World): Deletion {
   const live = (child: Child<unknown>) => ownLive(scope, child);
+  if (willBeRecreated(kind, scope, world)) return recreating(kind, scope);
   if (isOrphaned(kind, scope)) return orphaning(scope);
   if (world.definitionTerminating) return undefining(kind, scope, live);
   const unreferenced = unreferencedFact(scope, world.referrer);
@@ -64,11 +67,33 @@ export function deletionOf(kind: Kind, scope: Scope<unknown>, world: World): Del
   };
 }
 
-function unreferencedFact(scope: Scope<unknown>, referrer: string | undefined): StepFact {
+function unreferencedFact(scope: Scope<unknown>, referrer: Referrer | undefined): StepFact {
   if (referrer === undefined) return fact('done', 'nothing refers to it');
-  const message = `${referrer} still refers to ${scope.kind}/${scope.name}, which works on and goes once that is deleted; a deletion cannot be taken back`;
-  const by = { kind: referrer.split('/')[0] ?? '', name: referrer.split('/')[1] ?? '' };
-  return { is: 'blocked', healthy: false, reason: 'StillReferenced', message, by };
+  const { isTerminating, ...by } = referrer;
+  const [self, other] = [`${scope.kind}/${scope.name}`, `${by.kind}/${by.name}`];
+  const blocked = { is: 'blocked', healthy: false, reason: 'StillReferenced', by } as const;
+  if (isTerminating) return { ...blocked, message: `the deletion of ${self} waits until ${other} is deleted` };
+  const message =
+    `the deletion of ${self} is blocked because ${other} refers to it; delete ${other} or change its reference. ` +
+    `To keep ${self} instead, run kubectl delete --cascade=orphan on it and then apply it again`;
+  return { ...blocked, message, stalled: true };
+}
+
+/** Releases a resource that its parent recreates. Referrers and the deletion policy do not apply, because nothing is removed. */
+function recreating(kind: Kind, scope: Scope<unknown>): Deletion {
+  const { cr } = scope;
+  const parent = controllerOf(cr);
+  const because = `${parent?.kind}/${parent?.name} recreates ${scope.kind}/${scope.name}`;
+  // In a foreground deletion, the garbage collector is already deleting the objects.
+  const isForeground = cr.metadata.finalizers?.includes('foregroundDeletion') === true;
+  const owned = isForeground ? [] : madeBy(kind, scope).filter(({ object }) => controllerOf(object) !== undefined);
+  const message = `${because} and keeps its data; to remove the resource, change or delete the control plane`;
+  return {
+    facts: leaving(owned.length === 0 ? fact('done', because) : fact('working', because), because),
+    dues: { Stopped: owned.map(({ type, object }) => transferToParent(cr, type, object)) },
+    findings: [],
+    notes: [{ type: 'Normal', reason: 'Recreating', message }],
+  };
 }
 
 /** All steps at once: nothing is taken away. */
@@ -196,13 +221,21 @@ function ownLive(scope: Scope<unknown>, child: Child<unknown>): Own[] {
   });
 }
 
-function gone([first]: readonly Own[], verb: string): StepFact {
+function hasStalledDeletion({ type, object }: Own): boolean {
+  const status = type.group === GROUP ? storedStatus(object) : undefined;
+  const isStalled = status?.conditions.some((one) => one.type === 'Stalled' && one.status === 'True') === true;
+  return isStalled && status.state === 'Deleting';
+}
+
+function gone(remaining: readonly Own[], verb: string): StepFact {
+  const stalled = remaining.find(hasStalledDeletion);
+  const first = stalled ?? remaining[0];
   if (first === undefined) return fact('done', `all is ${verb}`);
   const by = { kind: first.object.kind, name: first.object.metadata.name };
   const waitsFor = (first.object['status'] as { waitingFor?: unknown } | undefined)?.waitingFor;
   const why = first.type.group === GROUP && typeof waitsFor === 'string' ? `: ${waitsFor}` : '';
   const message = `${by.kind}/${by.name} is still there${why}`;
-  return { is: 'working', healthy: false, reason: 'Terminating', message, by };
+  return { is: 'working', healthy: false, reason: 'Terminating', message, by, ...(stalled && { stalled: true }) };
 }
 
 function removal({ type, object, policy }: Own): Due[] {

@@ -10,6 +10,7 @@ import { keyText, learn, outlive, overtake, type Key, type Ledger, type Lesson }
 import { Locks } from './locks.ts';
 import { fact, fold, type Facts, type Lifecycle, type StepFact } from './machine/facts.ts';
 import { selectorFor } from './ownership.ts';
+import { completeTransfer } from './recreation.ts';
 import type { Resource } from './resource.ts';
 import { isGatedRotation, pendingRotation } from './rotation-gate.ts';
 import { type Attempts, type Scope, type SecretView } from './scope.ts';
@@ -63,7 +64,8 @@ export function observe(kind: Kind, cr: Resource<unknown>, world: World): View {
     const isHeld = need !== undefined || (step.when === 'kept' && isOpen);
     const found = step.apply.flatMap((part) =>
       membersOf([part], scope).map((child) => {
-        const finding = locks.guard(child, withheld(lookAt(kind, scope, child), isHeld));
+        const observed = completeTransfer(scope, child, lookAt(kind, scope, child));
+        const finding = locks.guard(child, withheld(observed, isHeld));
         return { part: part.id, child, finding };
       }),
     );

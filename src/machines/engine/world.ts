@@ -19,14 +19,23 @@ export interface World {
   readonly ran: (cr: KubeObject) => readonly string[];
   readonly attempts: Attempts;
   readonly kinds: readonly Kind[];
-  /** The other resource that refers to this one, as `Keystone/keystone`. */
-  readonly referrer: string | undefined;
   /** Returns the custom resources whose spec refers to this one. */
   readonly dependents: () => readonly KubeObject[];
+  /** Another resource that refers to this one. Set only while this one is being deleted. */
+  readonly referrer: Referrer | undefined;
+  /** The resource that controls this one, read from the API server. Set only while this one is being deleted. */
+  readonly parent?: KubeObject | undefined;
   readonly namespaceTerminating: boolean;
   /** The definition of its kind is being deleted, and all of the kind with it. */
   readonly definitionTerminating: boolean;
   readonly peer: (kind: string, name: string) => KubeObject | undefined;
   /** That there is a record which nothing proves. */
   readonly unproven?: readonly Note[];
+}
+
+export interface Referrer {
+  readonly kind: string;
+  readonly name: string;
+  /** True if the referrer or its parent is being deleted, so the reference ends without manual action. */
+  readonly isTerminating: boolean;
 }

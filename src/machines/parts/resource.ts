@@ -39,16 +39,32 @@ export function resource<Spec>(part: ResourcePart<Spec>): Child<Spec> {
   });
   return {
     ...wanted,
+    isDesired: (scope) => part.spec(scope) !== undefined,
     policyIn: (scope) => (part.spec(scope) as { deletionPolicy?: string } | undefined)?.deletionPolicy,
     // One that is asked for again is another one.
     look: (scope) => {
-      const found = wanted.look(scope);
-      if (part.spec(scope) === undefined) return { ...found, learned: { settled: { [part.id]: undefined } } };
+      const observed = wanted.look(scope);
+      const key = releaseKey(part.id);
+      if (part.spec(scope) === undefined)
+        return { ...observed, learned: { settled: { [part.id]: undefined }, answers: { [key]: undefined } } };
+      const answers = { [key]: currentRelease(scope, part) };
+      const found = { ...observed, learned: { ...observed.learned, answers } };
       const held = found.is === 'ready' ? part.held?.(scope) : undefined;
       if (held === undefined) return found;
       return { ...found, is: 'progressing', reason: 'Waiting', message: held, rolling: true };
     },
   };
+}
+
+const releaseKey = (id: string): string => `${id}-release`;
+
+/** Returns the release in the spec of a child resource. While the child is being recreated, returns its last known release. */
+export function currentRelease<Spec>(
+  scope: Scope<Spec>,
+  { id, kind }: Pick<ResourcePart<Spec>, 'id' | 'kind'>,
+): string | undefined {
+  const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name: childName(scope, id) });
+  return live === undefined ? scope.record.answers[releaseKey(id)] : releaseSaid(live);
 }
 
 interface Scaled {

@@ -3,6 +3,7 @@ import { isApiError } from '../../kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { sleep, type Clock } from '../../kube/ports.ts';
 import type { Kind } from '../../machines/engine/kind.ts';
+import { controllerOf } from '../../machines/engine/ownership.ts';
 import type { Caches } from '../caches/caches.ts';
 import type { Change } from '../caches/store.ts';
 import { Calls } from '../queue/calls.ts';
@@ -57,6 +58,7 @@ export class Controller {
     yield [ownerKey(this.#options.kinds, object), weight];
     for (const key of this.#users(kind, object.metadata.namespace ?? '', object.metadata.name)) yield [key, weight];
     if (identity(old) === identity(fresh)) return;
+    for (const key of this.#terminatingChildren(object)) yield [key, 'news'];
     // Who uses a resource matters to it only while it is being deleted: it waits for them.
     for (const one of [old, fresh])
       if (one !== undefined) for (const key of this.#used(kind, one)) if (this.#isGoing(key)) yield [key, 'news'];
@@ -154,6 +156,15 @@ export class Controller {
     const key = ownerKey(this.#options.kinds, secret) ?? '';
     const [kind, { namespace, name }] = [this.#kindOf(key), refOfKey(key)];
     if (kind !== undefined) yield* this.#users(kind, namespace, name);
+  }
+
+  /** How the deletion of a child proceeds depends on the spec of its parent. */
+  *#terminatingChildren({ metadata: { namespace = '', uid } }: KubeObject): Iterable<string> {
+    const { kinds, caches } = this.#options;
+    for (const { declaration, type } of kinds)
+      for (const cr of caches.inNamespace(type, namespace))
+        if (cr.metadata.deletionTimestamp !== undefined && controllerOf(cr)?.uid === uid)
+          yield keyFor(declaration.kind, cr);
   }
 
   #isGoing(key: string): boolean {

@@ -7,7 +7,7 @@ import { controllerOf } from '../../machines/engine/ownership.ts';
 import { GROUP, type Resource } from '../../machines/engine/resource.ts';
 import type { World } from '../../machines/engine/world.ts';
 import type { ReconcileContext } from './context.ts';
-import type { Ending } from './world.ts';
+import { parentRefOf, type Ending } from './world.ts';
 
 /** Whether the definition of its kind is being deleted. Asked only of what is being deleted; who may not ask does not know. */
 async function isDefinitionEnding(
@@ -59,16 +59,34 @@ export async function isStillOwner(
 
 /** What is being deleted around a resource, and it with it. */
 export async function endingOf(
-  context: Pick<ReconcileContext, 'hands' | 'endings'>,
+  context: Pick<ReconcileContext, 'hands' | 'endings' | 'kinds'>,
   kind: Kind,
   cr: KubeObject,
   signal: AbortSignal,
 ): Promise<Ending> {
-  const [namespaceTerminating, definitionTerminating] = await Promise.all([
+  const [namespaceTerminating, definitionTerminating, parent] = await Promise.all([
     isTerminating(context, cr, signal),
     isDefinitionEnding(context, kind, cr, signal),
+    readParent(context, cr, signal),
   ]);
-  return { namespaceTerminating, definitionTerminating };
+  return { namespaceTerminating, definitionTerminating, parent };
+}
+
+/** Reads the parent of a terminating resource. Whether data is deleted depends on it, so a cached copy is not sufficient. */
+async function readParent(
+  { hands, kinds }: Pick<ReconcileContext, 'hands' | 'kinds'>,
+  cr: KubeObject,
+  signal: AbortSignal,
+): Promise<KubeObject | undefined> {
+  const parent = cr.metadata.deletionTimestamp === undefined ? undefined : parentRefOf(kinds, cr);
+  if (parent === undefined) return undefined;
+  try {
+    const live = await hands.client.get(parent.type, parent.ref, { signal });
+    return live.metadata.uid === parent.uid ? live : undefined;
+  } catch (error) {
+    if (isApiError(error, 'NotFound')) return undefined;
+    throw error;
+  }
 }
 
 /**

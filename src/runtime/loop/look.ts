@@ -28,6 +28,8 @@ export async function look(run: Run, round: number): Promise<Look | Outcome> {
   const { context, kind, key, signal } = run;
   const cr = context.caches.get(kind.type, run.ref);
   if (cr === undefined || cr.metadata.uid !== run.first.metadata.uid) return { result: 'again' };
+  // `run.ending` was read before the deletion, so it lacks what decides whether data is kept.
+  if (cr.metadata.deletionTimestamp !== run.first.metadata.deletionTimestamp) return { result: 'again' };
   // A status that is not written here came meanwhile: of another process, or of a write whose answer got lost.
   if (cr !== run.first && !isDeepStrictEqual(storedStatus(cr)?.machine, run.origin)) return { result: 'again' };
   const parsed = parse(kind, cr);

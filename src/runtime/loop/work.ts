@@ -3,6 +3,7 @@ import { hold, isHeld, release } from '../../effects/finalizer.ts';
 import { keepLedger } from '../../effects/ledger.ts';
 import type { EffectResult, Hands } from '../../effects/ports.ts';
 import { Builtin, refOf, type KubeObject } from '../../kube/object.ts';
+import { FINALIZER } from '../../machines/engine/annotations.ts';
 import type { Due, Note } from '../../machines/engine/child.ts';
 import type { Kind } from '../../machines/engine/kind.ts';
 import { isWorthKeeping, ledgerText, type Lesson } from '../../machines/engine/ledger.ts';
@@ -36,6 +37,8 @@ export function workFor(context: ReconcileContext, kind: Kind, { cr, view, decis
         if (isHeld(cr, context.operator)) break;
         return [{ effect, isGrave: false, begin: (hands) => hold(kind.type, cr, context.operator, hands) }];
       case 'release':
+        // If only other finalizers remain, the reconcile continues and updates the status.
+        if (cr.metadata.finalizers?.includes(FINALIZER) !== true) break;
         work.push({ effect, isGrave: false, begin: (hands) => release(kind.type, cr, hands) });
         break;
       case 'remember':

@@ -9,7 +9,7 @@ import type { Resource } from '../../machines/engine/resource.ts';
 import { childName, type Attempts, type Lookup, type Scope, type UnreadView } from '../../machines/engine/scope.ts';
 import { settledIn } from '../../machines/engine/settled.ts';
 import { storedLedger, storedStatus } from '../../machines/engine/status/stored.ts';
-import type { World } from '../../machines/engine/world.ts';
+import type { Referrer, World } from '../../machines/engine/world.ts';
 import { nodeNamesOf } from '../../machines/parts/pods/daemon-set.ts';
 import type { Caches } from '../caches/caches.ts';
 import { mostSpecBytes } from '../caches/slim.ts';
@@ -17,7 +17,7 @@ import type { ReconcileContext } from './context.ts';
 import { keyFor } from './keys.ts';
 
 /** What around a resource is being deleted, and it with it. */
-export type Ending = Pick<World, 'namespaceTerminating' | 'definitionTerminating'>;
+export type Ending = Pick<World, 'namespaceTerminating' | 'definitionTerminating' | 'parent'>;
 
 /** What this reconcile knows already and the cluster may not show yet. */
 export interface Memory {
@@ -185,13 +185,9 @@ function dependentsOf(caches: Caches, kinds: readonly Kind[], cr: KubeObject): K
   });
 }
 
-/** Another resource of the namespace that names this one, or a Secret that goes with it, as `Kind/name`. */
-export function referrerOf(
-  caches: Caches,
-  kinds: readonly Kind[],
-  kind: Kind,
-  cr: Resource<unknown>,
-): string | undefined {
+/** Returns a resource that refers to this one, or to a Secret that is deleted with it. Prefers one that is not terminating. */
+function referrerOf(caches: Caches, kinds: readonly Kind[], kind: Kind, cr: Resource<unknown>): Referrer | undefined {
+  let terminating: Referrer | undefined;
   const isKept = (cr.spec as { deletionPolicy?: string }).deletionPolicy !== 'Delete';
   const going = isKept ? [] : secretsOf(kind, cr, 'generate');
   for (const user of kinds) {
@@ -203,11 +199,25 @@ export function referrerOf(
       const isOwn = [other.metadata.uid, controllerOf(other)?.uid].includes(cr.metadata.uid);
       if (typeof parsed === 'string' || isOwn) continue;
       const isNamed = uses.some((use) => use.ref(parsed.spec) === cr.metadata.name);
-      if (isNamed || (going.length > 0 && secretsOf(user, parsed, 'require').some((name) => going.includes(name))))
-        return `${other.kind}/${other.metadata.name}`;
+      if (!isNamed && !(going.length > 0 && secretsOf(user, parsed, 'require').some((name) => going.includes(name))))
+        continue;
+      const parent = parentRefOf(kinds, other);
+      const isTerminating = [other, parent && caches.get(parent.type, parent.ref)].some(
+        (one) => one?.metadata.deletionTimestamp !== undefined,
+      );
+      const referrer = { kind: other.kind, name: other.metadata.name, isTerminating };
+      if (!isTerminating) return referrer;
+      terminating ??= referrer;
     }
   }
-  return undefined;
+  return terminating;
+}
+
+/** Returns the type and name of the custom resource that controls `cr`, if there is one. */
+export function parentRefOf(kinds: readonly Kind[], cr: KubeObject) {
+  const owner = controllerOf(cr);
+  const type = kinds.find(({ declaration }) => declaration.kind === owner?.kind)?.type;
+  return owner && type && { type, uid: owner.uid, ref: { namespace: cr.metadata.namespace ?? '', name: owner.name } };
 }
 
 function tooLarge({ unreadBytes }: Partial<UnreadView>): string | undefined {

@@ -4,9 +4,11 @@ import { FINALIZER, Label } from '../../../src/machines/engine/annotations.ts';
 import type { Kind } from '../../../src/machines/engine/kind.ts';
 import {
   at,
+  blockFor,
   find,
   isTerminating,
   madeBy,
+  makerOf,
   nameOf,
   Cascade,
   ownerMark,
@@ -39,6 +41,10 @@ export function deletion(truth: Truth): Check {
     if (deletionTimestamp === undefined) return late('nobody had deleted it');
     // What it made stays as it is, and what refers to it finds that.
     if (orphaned.has(namespace, cr.kind, name)) return;
+    // Its control plane recreates it, so its referrers and its data stay.
+    const parent = makerOf(truth, cr)?.cr;
+    const isDesired = parent !== undefined && blockFor(parent, cr.kind) !== undefined;
+    if (isDesired && parent.metadata.deletionTimestamp === undefined) return;
     for (const user of truth.kinds) {
       for (const other of resourcesIn(truth, user.declaration.kind, namespace))
         if (usedBy(truth, other, kind.declaration.kind).includes(name)) late(`${nameOf(other)} refers to it`);

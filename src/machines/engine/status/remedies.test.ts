@@ -7,7 +7,7 @@ import { remedies } from './remedies.ts';
 const needNothing = new Set(
   `Absent AnnotationMisread Asked Available BackupExpired BackupRecorded BackupTimeInvalid Bound CleanUpSkipped DataAccepted DataTakenBack DeadlineExceeded DefinitionDeleted
   DependencyNotAvailable Done Drifted Exists JobRunning JobTerminating KeyChanged NamespaceTerminating NoAddress NoAnswer NoBackupRecorded
-  NotNeeded NotReady NotRun OldRunActive Orphaned Overtaken PodNotSeen PodsTerminating Progressing Ready Rendered RollingOut
+  NotNeeded NotReady NotRun OldRunActive Orphaned Overtaken PodNotSeen PodsTerminating Progressing Ready Recreating Rendered RollingOut
   SecretChanged SecretNotReady Serving Skipped Succeeded Terminating Unknown UnknownRotation Unseen Valid Waiting`.split(
     /\s+/,
   ),

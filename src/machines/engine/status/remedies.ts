@@ -351,8 +351,10 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     commands: ['kubectl -n $NS edit $OBJECT'],
   },
   StillReferenced: {
-    about: 'It goes once nothing refers to it: delete what does, or have that name another.',
+    about:
+      'The resource is being deleted, but another resource refers to it. Delete the other resource or change its reference. A deletion cannot be canceled: to keep the resource and its data, delete it again with `--cascade=orphan` and then reapply it.',
     commands: ['kubectl -n $NS get $OBJECT'],
+    more: 'deletion.md',
   },
 
   // The API server
@@ -380,6 +382,7 @@ const ofOthers = new Set(['DependencyNotReady', 'StillReferenced', 'NotReady']);
 
 /** Who has to act, by what decides. */
 export function needsOf({ reason, stalled, troubled }: Decisive): Needs {
+  if (reason === 'StillReferenced' && stalled === true) return 'Person';
   if (ofOthers.has(reason)) return 'Dependency';
   if (stalled === true || remedies[reason]?.isForPeople === true) return 'Person';
   return troubled === true ? 'Retry' : 'Time';

@@ -1,0 +1,146 @@
+import { describe, expect, it } from 'vitest';
+import {
+  conditionOf,
+  isReady,
+  keystoneStack,
+  namespace,
+  readyCloud,
+  type TestCloud,
+} from '../../test/support/cloud.ts';
+import { mentioning } from '../../test/support/messages.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
+import { controllerOf } from '../machines/engine/ownership.ts';
+
+const controlPlane = 'OpenStackControlPlane';
+const basic = { ovnNetwork: {}, nova: { virtType: 'fake' }, deletionPolicy: 'Delete' };
+const secure = { ...basic, availability: 'HA', tls: { enabled: true }, leastPrivilege: true };
+const children = [
+  'MariaDB',
+  'RabbitMQ',
+  'Memcached',
+  'OVNNetwork',
+  'Keystone',
+  'Glance',
+  'Placement',
+  'Neutron',
+  'Nova',
+];
+const nameOf = (kind: string): string => (kind === 'OVNNetwork' ? 'c-ovn' : `c-${kind.toLowerCase()}`);
+
+const list = (cloud: TestCloud, ...types: ResourceType[]): KubeObject[] =>
+  types.flatMap((type) => cloud.world.api.store.list(type, namespace));
+const workloads = (cloud: TestCloud) => list(cloud, Builtin.Deployment, Builtin.StatefulSet, Builtin.Service);
+
+/** The UIDs of all PVCs and generated Secrets, and the contents of those Secrets. */
+const dataOf = (cloud: TestCloud) =>
+  list(cloud, Builtin.Secret, Builtin.PersistentVolumeClaim)
+    .filter(({ metadata }) => metadata.ownerReferences === undefined)
+    .map(({ metadata: { name, uid }, data }) => ({ name, uid, data }));
+
+async function until(cloud: TestCloud, condition: () => boolean): Promise<void> {
+  const isMet = await cloud.clock.until(condition, 3_600_000);
+  expect(isMet, conditionOf(cloud.cr(controlPlane, 'c'), 'Ready')?.message).toBe(true);
+}
+
+/** Starts an operator on a Ready control plane, and records the Jobs and Pods that are created from then on. */
+async function start(spec: object) {
+  const cloud = await readyCloud([[controlPlane, 'c', spec]]);
+  await cloud.start();
+  const created = { Job: [] as string[], Pod: [] as string[] };
+  cloud.world.api.store.subscribe(undefined, ({ type, object: { kind, metadata } }) => {
+    if (type === 'ADDED' && (kind === 'Job' || kind === 'Pod')) created[kind].push(metadata.name);
+  });
+  return { cloud, created };
+}
+
+async function deleteAndAwait(
+  cloud: TestCloud,
+  kind: string,
+  propagationPolicy: 'Background' | 'Foreground' | 'Orphan',
+) {
+  const name = nameOf(kind);
+  const uid = cloud.cr(kind, name)?.metadata.uid;
+  await cloud.admin.delete(cloud.typeOf(kind), { namespace, name }, { propagationPolicy });
+  await until(cloud, () => cloud.cr(kind, name)?.metadata.uid !== uid && isReady(cloud.cr(kind, name)));
+  await until(cloud, () => isReady(cloud.cr(controlPlane, 'c')));
+}
+
+describe('a deleted child of a control plane with deletionPolicy Delete', () => {
+  it.each([
+    ...children.map((kind) => ({ kind, propagation: 'Background' as const, profile: 'default', spec: basic })),
+    ...children.map((kind) => ({ kind, propagation: 'Background' as const, profile: 'HA and TLS', spec: secure })),
+    { kind: 'Glance', propagation: 'Orphan' as const, profile: 'default', spec: basic },
+  ])('$kind is recreated without a new Pod or Job ($propagation, $profile)', async ({ kind, propagation, spec }) => {
+    const { cloud, created } = await start(spec);
+    const data = dataOf(cloud);
+    await deleteAndAwait(cloud, kind, propagation);
+    expect(dataOf(cloud)).toEqual(data);
+    expect(created).toEqual({ Job: [], Pod: [] });
+    for (const object of workloads(cloud)) expect(object.metadata.ownerReferences).toEqual([controllerOf(object)]);
+  });
+
+  it.each(children)('%s is recreated with its data after a foreground deletion', async (kind) => {
+    const { cloud, created } = await start(basic);
+    const data = dataOf(cloud);
+    await deleteAndAwait(cloud, kind, 'Foreground');
+    expect(dataOf(cloud)).toEqual(data);
+    expect(created.Job).toEqual([]);
+  });
+
+  it('is not upgraded by being recreated', async () => {
+    const { cloud } = await start({ ...basic, release: '2025.1' });
+    const releaseOf = (kind: string) => (cloud.cr(kind, nameOf(kind))?.['spec'] as { release?: string }).release;
+    await cloud.apply(controlPlane, 'c', { ...basic, release: '2026.1' });
+    await until(cloud, () => releaseOf('Nova') === '2026.1' && isReady(cloud.cr(controlPlane, 'c')));
+    await cloud.apply(controlPlane, 'c', basic);
+    for (const kind of ['RabbitMQ', 'Keystone']) await deleteAndAwait(cloud, kind, 'Background');
+    expect(['RabbitMQ', 'Keystone'].map(releaseOf)).toEqual(['2025.1', '2026.1']);
+  });
+
+  it('leaves no workload behind if the control plane is deleted before it recreates the child', async () => {
+    const { cloud } = await start(basic);
+    const [type, ref] = [cloud.typeOf(controlPlane), { namespace, name: 'c' }];
+    await cloud.admin.mergePatch(type, ref, { metadata: { annotations: { 'openstack.k8s.io/paused': 'true' } } });
+    await cloud.admin.delete(cloud.typeOf('Placement'), { namespace, name: 'c-placement' });
+    await until(cloud, () => cloud.cr('Placement', 'c-placement') === undefined);
+    expect(cloud.get(Builtin.Deployment, 'c-placement-api')).toBeDefined();
+    await cloud.admin.delete(type, ref);
+    await until(cloud, () => workloads(cloud).every(({ metadata }) => !metadata.name.startsWith('c-')));
+  });
+});
+
+describe('a deletion that a referrer blocks', () => {
+  it('is Stalled, and the remedy in the message keeps the data', async () => {
+    const cloud = await readyCloud([['MariaDB', 'mariadb', { deletionPolicy: 'Delete' }], ...keystoneStack.slice(1)]);
+    await cloud.start();
+    const [type, ref] = [cloud.typeOf('MariaDB'), { namespace, name: 'mariadb' }];
+    const mariadb = () => cloud.cr('MariaDB', 'mariadb');
+    const data = dataOf(cloud);
+    await cloud.admin.delete(type, ref);
+    await until(cloud, () => conditionOf(mariadb(), 'Ready')?.reason === 'StillReferenced');
+    expect(conditionOf(mariadb(), 'Stalled')).toMatchObject({
+      status: 'True',
+      reason: 'StillReferenced',
+      message: mentioning('Keystone/keystone', '--cascade=orphan'),
+    });
+    expect(mariadb()?.['status']).toMatchObject({ cause: { kind: 'Keystone', needs: 'Person' } });
+
+    await cloud.admin.delete(type, ref, { propagationPolicy: 'Orphan' });
+    await until(cloud, () => mariadb() === undefined);
+    await cloud.apply('MariaDB', 'mariadb');
+    await until(cloud, () => isReady(mariadb()) && isReady(cloud.cr('Keystone', 'keystone')));
+    expect(dataOf(cloud)).toEqual(data);
+  });
+
+  it('stalls the control plane only while the referrer is not being deleted', async () => {
+    const { cloud } = await start(basic);
+    const stalled = () => conditionOf(cloud.cr(controlPlane, 'c'), 'Stalled');
+    const refs = { mariadbRef: 'c-mariadb', memcachedRef: 'c-memcached' };
+    await cloud.apply('Keystone', 'second', refs, { finalizers: ['example.com/hold'] });
+    await cloud.admin.delete(cloud.typeOf(controlPlane), { namespace, name: 'c' });
+    await until(cloud, () => stalled()?.status === 'True');
+    expect(stalled()?.message).toEqual(mentioning('Keystone/second'));
+    await cloud.admin.delete(cloud.typeOf('Keystone'), { namespace, name: 'second' });
+    await until(cloud, () => stalled()?.status === 'False');
+  });
+});
