@@ -123,11 +123,17 @@ spec:
                     public:
                       type: object
                       x-kubernetes-validations:
-                        - rule: (has(self.gateway) || has(self.ingress) || has(self.service)) && !(has(self.gateway) && has(self.ingress)) && !(has(self.gateway) && has(self.service)) && !(has(self.ingress) && has(self.service))
-                          message: "one way leads in: write one of gateway, ingress and service"
+                        - rule: has(self.gateway) || has(self.ingress) || has(self.service)
+                          message: at least one of gateway, ingress and service must be set
+                        - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'glance', 'placement', 'neutron', 'nova', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
+                          message: hosts must be different for each API when gateway, ingress or port is set, because the APIs share one port
+                        - rule: "!has(self.port) || (has(self.gateway) || has(self.ingress)) || (has(self.service) && self.service.type == 'LoadBalancer')"
+                          message: port must not be set with service.type NodePort, because Kubernetes allocates the node ports
+                        - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'glance', 'placement', 'neutron', 'nova', 'novnc'])"
+                          message: the keys of service.apiAnnotations must be among keystone, glance, placement, neutron, nova, novnc
                         - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'glance', 'placement', 'neutron', 'nova'] || name == 'novnc')"
                           message: "hosts are those of keystone, glance, placement, neutron, nova, novnc: write one of these names"
-                        - rule: has(self.domains) || (has(self.service) && self.service.type == 'LoadBalancer') || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || 'novnc' in self.hosts))
+                        - rule: has(self.domains) || ((has(self.service) && self.service.type == 'LoadBalancer') && !(has(self.gateway) || has(self.ingress))) || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || 'novnc' in self.hosts))
                           message: "the APIs need names: write domains, or hosts for each of them"
                         - rule: "!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains"
                           message: "clients know the present domain: write the new one before it, and take the old one out when they have moved"
@@ -207,6 +213,9 @@ spec:
                         ingress:
                           description: By an Ingress for each API.
                           type: object
+                          x-kubernetes-validations:
+                            - rule: "!has(self.secretName) || !has(self.annotations) || !('cert-manager.io/cluster-issuer' in self.annotations || 'cert-manager.io/issuer' in self.annotations || 'kubernetes.io/tls-acme' in self.annotations)"
+                              message: "secretName must not be combined with a cert-manager annotation, because the certificate would cover only one API: remove secretName, or remove the annotation and create a Certificate for all hosts"
                           properties:
                             className:
                               description: "Its class. Default: that of the cluster."
@@ -232,6 +241,12 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: "write the name of a Secret: a-z, 0-9, - and ., such as my-own"
+                            waitForAddress:
+                              description: Whether an Ingress needs an address in its status to be ready. Set to false if the controller does not publish addresses. Defaults to true.
+                              type: boolean
+                            waitForCertificate:
+                              description: Whether an Ingress needs its TLS Secret to be ready. Set to false if the controller provides the certificate. Defaults to true.
+                              type: boolean
                         service:
                           description: By a Service for each API.
                           type: object
@@ -252,6 +267,19 @@ spec:
                               additionalProperties:
                                 type: string
                                 maxLength: 1024
+                            apiAnnotations:
+                              maxProperties: 16
+                              description: Annotations for the Service of a single API, such as its address or DNS name, by API name. They override annotations.
+                              type: object
+                              additionalProperties:
+                                type: object
+                                maxProperties: 32
+                                x-kubernetes-validations:
+                                  - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                                    message: write the key of a label, such as disk or example.com/disk
+                                additionalProperties:
+                                  type: string
+                                  maxLength: 1024
                             loadBalancerClass:
                               description: Who gives addresses, where there are several.
                               type: string

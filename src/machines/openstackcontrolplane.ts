@@ -360,7 +360,7 @@ export const openStackControlPlane = defineKind(
       PublicEndpointsOpen: {
         about: 'Users outside of the cluster are let in to the APIs, where that is asked for.',
         when: 'at once',
-        apply: [...publicChildren<Spec>(apis), ...backendChildren(apis)],
+        apply: [...publicChildren(apis), ...backendChildren(apis)],
       },
     },
     conditions: (scope) => [

@@ -6,6 +6,8 @@ import { BackendTLSPolicy, Builtin, HTTPRoute, type KubeObject, type ResourceTyp
 
 let cloud: TestCloud;
 const gateway = { name: 'public', namespace: 'gateways' };
+/** The simulated cluster has no ingress controller. */
+const unchecked = { waitForAddress: false, waitForCertificate: false };
 const blocks = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 
 beforeEach(async () => {
@@ -179,7 +181,12 @@ describe('Users come in without a Gateway', () => {
   it('by an Ingress for each API, which has what its controller is told', async () => {
     const annotations = { 'nginx.ingress.kubernetes.io/proxy-body-size': '0' };
     const hosts = { keystone: ['id.example.org'] };
-    await write({ domains: ['example.org'], hosts, port: 8443, ingress: { className: 'nginx', annotations } });
+    await write({
+      domains: ['example.org'],
+      hosts,
+      port: 8443,
+      ingress: { ...unchecked, className: 'nginx', annotations },
+    });
     await until(() => isReady(cr()));
     expect(told().slice(0, 2)).toEqual(['https://id.example.org:8443', 'https://glance.example.org:8443']);
     const keystone = cloud.get(Builtin.Ingress, 'c-keystone');
@@ -194,12 +201,12 @@ describe('Users come in without a Gateway', () => {
   it('to consoles where they are asked for, which QEMU shows to the proxy alone', async () => {
     const file = (name: string): string =>
       atob((cloud.get(Builtin.Secret, 'c-nova-config')?.['data'] as Record<string, string> | undefined)?.[name] ?? '');
-    await write({ domains: ['example.org'], ingress: {}, consoles: true });
+    await write({ domains: ['example.org'], ingress: unchecked, consoles: true });
     await until(() => isReady(cr()));
     expect(file('nova-compute.conf')).toContain('novncproxy_base_url = https://novnc.example.org/vnc_lite.html\n');
     expect(file('qemu.conf')).toContain('vnc_tls = 1\nvnc_tls_x509_verify = 1\n');
     expect(file('nova.conf')).toContain('auth_schemes = vencrypt\n');
-    await write({ domains: ['example.org'], ingress: {} });
+    await write({ domains: ['example.org'], ingress: unchecked });
     await until(() => isReady(cr()) && !names(Builtin.Ingress).includes('c-novnc'));
     expect(file('nova-compute.conf')).not.toContain('server_listen');
     expect(file('qemu.conf')).toContain('vnc_tls = 1\n');

@@ -44,7 +44,7 @@ async function until(cloud: TestCloud, condition: () => boolean): Promise<void> 
 
 /** Starts an operator on a Ready control plane, and records the Jobs and Pods that are created from then on. */
 async function start(spec: object) {
-  const cloud = await readyCloud([[controlPlane, 'c', spec]]);
+  const cloud = await readyCloud([[controlPlane, 'c', spec]], { nodes: ['a', 'b', 'c'].map((name) => ({ name })) });
   await cloud.start();
   const created = { Job: [] as string[], Pod: [] as string[] };
   cloud.world.api.store.subscribe(undefined, ({ type, object: { kind, metadata } }) => {

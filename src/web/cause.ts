@@ -28,8 +28,8 @@ export function wayFrom(summary: Summary, find: (ref: Ref) => Summary | undefine
   const seen = new Set([keyFor(summary)]);
   for (let last = summary; ;) {
     // A resource that needs manual action is the root cause, even if its message names another resource.
-    const isRoot = last.ready === 'True' || last.cause === undefined || last.cause.needs === 'Person';
-    const next = isRoot ? undefined : find(last.cause);
+    const { ready, cause } = last;
+    const next = ready === 'True' || cause === undefined || cause.needs === 'Person' ? undefined : find(cause);
     if (next === undefined || next.ready === 'True' || seen.has(keyFor(next))) return way;
     seen.add(keyFor(next));
     way.push(next);

@@ -24,6 +24,8 @@ export const Annotation = {
   proof: `${GROUP}/proof`,
   /** On an applied child: the digest of what we last wanted, so that what we want no more is taken away. */
   applied: `${GROUP}/applied`,
+  /** On an HTTPRoute, Ingress or public Service: the settings for which it was created. Other settings get a new object. */
+  exposure: `${GROUP}/exposure`,
   /** On a child: how many times in a row what others had done to it was undone, and when last. */
   restored: `${GROUP}/restored`,
   /** On what makes Pods, while none is let in: when it was last had to ask again. */

@@ -19,7 +19,7 @@ import { roomAt } from './data/room.ts';
 import { databaseSecrets, generated, given, password } from './data/secret.ts';
 import { volumeOf } from './data/volume.ts';
 import { nodeLabel, nodePart } from './nodes/node-part.ts';
-import { ways } from './openstack/ways-in.ts';
+import { exposureMethods } from './openstack/exposure.ts';
 import type { Blocked } from './pods/job.ts';
 import { issued } from './tls/issuer.ts';
 import { offerFor } from './tls/signer.ts';
@@ -213,8 +213,8 @@ describe('certificate', () => {
 });
 
 describe('public endpoint', () => {
-  const closed = (object: KubeObject, host?: string) =>
-    ways.find(({ type }) => type.kind === object.kind)?.closed(object, host)?.message;
+  const check = (object: KubeObject) =>
+    exposureMethods.find(({ type }) => type.kind === object.kind)?.check(object, { gateway: parentRef })?.message;
   const parentRef = { name: 'public', namespace: 'gateways' };
   const route = (...conditions: readonly object[]) =>
     live(HTTPRoute, 'c-nova', {
@@ -224,11 +224,14 @@ describe('public endpoint', () => {
   const rejected = { type: 'Accepted', status: 'False', reason: '<reason>', message: '<controller message>' };
 
   snapshotMessages({
-    'route without a controller': () => closed(route(), 'example.org'),
-    'rejected route': () => closed(route(rejected), 'example.org'),
-    'route that is being updated': () => closed(route(), 'new.example.org'),
+    'route without a controller': () => check(route()),
+    'rejected route': () => check(route(rejected)),
+    'route with an unresolved backend': () =>
+      check(route({ ...rejected, status: 'True' }, { ...rejected, type: 'ResolvedRefs' })),
+    'route that is being updated': () => check(route({ ...rejected, observedGeneration: -1 })),
+    'Ingress without an address': () => check(live(Builtin.Ingress, 'c-nova', { spec: {} })),
     'load balancer without an address': () =>
-      closed(live(Builtin.Service, 'c-nova', { spec: { type: 'LoadBalancer' } })),
+      check(live(Builtin.Service, 'c-nova', { spec: { type: 'LoadBalancer' } })),
   });
 });
 

@@ -21,6 +21,7 @@ const gateway = { name: 'public', namespace: 'gateways', sectionName: 'web', bac
 const byGateway = { domains: [domain], gateway };
 const byIngress = { domains: [domain], ingress: {} };
 const byService = { domains: [domain], service: { type: 'NodePort' } };
+const byLoadBalancer = { service: { type: 'LoadBalancer' } };
 
 const given = (wanted: unknown): object => ({ endpoints: { public: wanted } });
 const place = (path: string): string => `endpoints.public.${path}`;
@@ -57,7 +58,7 @@ const annotations = (path: string, base: object): readonly Mistake[] => [
   wrong(within(`${path}.size`, base), 0, 'must be of type string: "integer"'),
 ];
 
-const oneWay = rule('!(has(self.gateway) && has(self.ingress))');
+const uniqueHosts = rule('!(h in self.hosts[b])');
 const names = rule('name in self.hosts) &&');
 
 const change = (what: string, was: object, is: object, says: Expected): WrongChange => ({
@@ -74,8 +75,21 @@ export const endpoints: Field = {
     wrong('endpoints', [], 'must be of type object: "array"'),
     unknownIn({ path: 'endpoints.public', give: (value) => given({ ...byGateway, ...(value as object) }) }),
     wrong('endpoints.public', [], 'must be of type object: "array"'),
-    ...[{ domains: [domain] }, { ...byGateway, ingress: {} }, { ...byIngress, ...byService }].map((wanted) =>
-      wrong('endpoints.public', wanted, oneWay),
+    wrong('endpoints.public', { domains: [domain] }, rule('has(self.ingress) || has(self.service)')),
+    ...[byGateway, byIngress, { ...byLoadBalancer, port: 80 }].map((method) =>
+      wrong(
+        'endpoints.public',
+        { ...method, hosts: { nova: [domain], glance: ['other.example.org', domain] } },
+        uniqueHosts,
+      ),
+    ),
+    wrong('endpoints.public', { ...byIngress, hosts: { nova: [`glance.${domain}`] } }, uniqueHosts),
+    wrong('endpoints.public', { ...byService, port: 80 }, rule('!has(self.port) ||')),
+    wrong('endpoints.public', { ...byLoadBalancer, gateway }, names),
+    wrong(
+      'endpoints.public',
+      { service: { type: 'LoadBalancer', apiAnnotations: { horizon: {} } } },
+      rule('self.service.apiAnnotations.all('),
     ),
     ...[{ gateway }, { service: { type: 'NodePort' } }, { gateway, hosts: { keystone: [domain] } }].map((wanted) =>
       wrong('endpoints.public', wanted, names),
@@ -100,7 +114,7 @@ export const endpoints: Field = {
     wrong(within('consoles'), 'yes', 'must be of type boolean: "string"'),
     wrong(
       'endpoints.public',
-      { gateway, consoles: true, hosts: Object.fromEntries(apis.map((name) => [name, hosts(1)])) },
+      { gateway, consoles: true, hosts: Object.fromEntries(apis.map((name) => [name, [`${name}.example.org`]])) },
       names,
     ),
     ...choice(within('scheme'), ['https', 'http']).mistakes,
@@ -119,6 +133,13 @@ export const endpoints: Field = {
     ...named('ingress.className', 253, byIngress),
     ...named('ingress.secretName', 253, byIngress),
     ...annotations('ingress.annotations', byIngress),
+    wrong(within('ingress.waitForAddress', byIngress), 'no', 'must be of type boolean: "string"'),
+    wrong(within('ingress.waitForCertificate', byIngress), 'no', 'must be of type boolean: "string"'),
+    wrong(
+      within('ingress', byIngress),
+      { secretName: 'shared', annotations: { 'cert-manager.io/cluster-issuer': 'acme' } },
+      rule("'cert-manager.io/issuer' in self.annotations"),
+    ),
 
     unknownIn({ path: place('service'), give: (value) => given(mergePatch(byService, { service: value })) }),
     wrong(within('service', byService), [], 'must be of type object: "array"'),
@@ -126,6 +147,23 @@ export const endpoints: Field = {
     ...choice(within('service.type', byService), ['LoadBalancer', 'NodePort']).mistakes,
     ...named('service.loadBalancerClass', 253, byService),
     ...annotations('service.annotations', byService),
+    wrong(within('service.apiAnnotations', byService), [], 'must be of type object: "array"'),
+    wrong(within('service.apiAnnotations.nova', byService), { 'a b': 'x' }, rule('self.all(key,'), {
+      field: `spec.${place('service.apiAnnotations[nova]')}`,
+    }),
+    wrong(
+      within('service.apiAnnotations', byService),
+      Object.fromEntries(hosts(17).map((name) => [name, {}])),
+      'at most 16 items',
+    ),
+    wrong(within('service.apiAnnotations.nova', byService), [], 'must be of type object: "array"'),
+    wrong(
+      within('service.apiAnnotations.nova', byService),
+      Object.fromEntries(hosts(33).map((name) => [name, 'x'])),
+      'at most 32 items',
+    ),
+    wrong(within('service.apiAnnotations.nova.size', byService), 0, 'must be of type string: "integer"'),
+    wrong(within('service.apiAnnotations.nova.size', byService), 'x'.repeat(1025), 'may not be more than 1024'),
   ],
   changes: [
     change('another domain', {}, { domains: ['other.example.org'] }, rule('oldSelf.domains[0]')),
@@ -141,11 +179,12 @@ export const endpoints: Field = {
   },
   edge: {
     public: {
-      hosts: Object.fromEntries([...apis, 'novnc'].map((name) => [name, hosts(4)])),
+      hosts: Object.fromEntries([...apis, 'novnc'].map((name) => [name, hosts(4).map((host) => `${name}-${host}`)])),
       port: 65_535,
       service: {
         type: 'LoadBalancer',
         annotations: { 'example.com/address': '10.0.0.1' },
+        apiAnnotations: { nova: { 'example.com/address': '10.0.0.2' } },
         loadBalancerClass: 'example.com-metal',
       },
     },
@@ -155,10 +194,21 @@ export const endpoints: Field = {
       what: 'an Ingress',
       spec: given({
         domains: [domain],
-        ingress: { className: 'traefik', secretName: 'my-certificate', annotations: { 'example.com/size': '0' } },
+        ingress: {
+          waitForAddress: false,
+          waitForCertificate: false,
+          className: 'traefik',
+          secretName: 'my-certificate',
+          annotations: { 'example.com/size': '0' },
+        },
       }),
     },
     { what: 'a LoadBalancer without any name', spec: given({ service: { type: 'LoadBalancer' } }) },
+    { what: 'two exposure methods', spec: given({ ...byGateway, ...byIngress }) },
+    {
+      what: 'one host for APIs on separate ports',
+      spec: given({ ...byLoadBalancer, hosts: { nova: [domain], glance: [domain] } }),
+    },
     { what: 'nobody let in', spec: { endpoints: {} } },
   ],
   grows: [

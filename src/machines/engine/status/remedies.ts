@@ -151,7 +151,18 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     more: 'public-endpoints.md',
   },
   AddressPending: {
-    about: 'The cluster gives this Service no address: it needs somebody who does, such as MetalLB or that of a cloud.',
+    about:
+      'The Service or Ingress has no external address. A Service needs a load balancer implementation, such as MetalLB. An Ingress needs a controller for its class.',
+    commands: [describe, edit],
+    more: 'public-endpoints.md',
+  },
+  BackendUnavailable: {
+    about: 'The public endpoint cannot reach its API. This is expected while the API starts or changes its TLS mode.',
+    commands: [describe],
+    more: 'public-endpoints.md',
+  },
+  IngressCertificateMissing: {
+    about: 'The TLS Secret of the Ingress does not exist. Create it, or check why cert-manager has not issued it.',
     commands: [describe, edit],
     more: 'public-endpoints.md',
   },

@@ -22,30 +22,61 @@ const gateway = z.strictObject({
     .describe('With tls.enabled: false for one that knows no BackendTLSPolicy. Default: true.'),
 });
 
-const ingress = z.strictObject({
-  className: objectName('an IngressClass', 253).optional().describe('Its class. Default: that of the cluster.'),
-  annotations: annotations.describe('What its controller is told, such as no limit for the size of an image.'),
-  secretName: objectName('a Secret', 253)
-    .optional()
-    .describe('Secret with the certificate of all hosts. Default: one for each API, such as cloud-keystone-tls.'),
-});
+/** Annotations for which the ingress-shim of cert-manager creates a Certificate from the hosts of one Ingress. */
+const issuerAnnotations = ['cert-manager.io/cluster-issuer', 'cert-manager.io/issuer', 'kubernetes.io/tls-acme'];
+
+const ingress = z
+  .strictObject({
+    className: objectName('an IngressClass', 253).optional().describe('Its class. Default: that of the cluster.'),
+    annotations: annotations.describe('What its controller is told, such as no limit for the size of an image.'),
+    secretName: objectName('a Secret', 253)
+      .optional()
+      .describe('Secret with the certificate of all hosts. Default: one for each API, such as cloud-keystone-tls.'),
+    waitForAddress: z
+      .boolean()
+      .optional()
+      .describe(
+        'Whether an Ingress needs an address in its status to be ready. Set to false if the controller does not publish addresses. Defaults to true.',
+      ),
+    waitForCertificate: z
+      .boolean()
+      .optional()
+      .describe(
+        'Whether an Ingress needs its TLS Secret to be ready. Set to false if the controller provides the certificate. Defaults to true.',
+      ),
+  })
+  .meta(
+    refusedUnless({
+      rule: `!has(self.secretName) || !has(self.annotations) || !(${issuerAnnotations.map((name) => `'${name}' in self.annotations`).join(' || ')})`,
+      message:
+        'secretName must not be combined with a cert-manager annotation, because the certificate would cover only one API: remove secretName, or remove the annotation and create a Certificate for all hosts',
+    }),
+  );
 
 const service = z.strictObject({
   type: z.enum(['LoadBalancer', 'NodePort']).describe('Type of the Services.'),
   annotations: annotations.describe('What the one who gives addresses is told.'),
+  apiAnnotations: z
+    .record(z.string().max(16), annotations.unwrap().meta(annotations.meta() ?? {}))
+    .optional()
+    .meta({ maxProperties: 16 })
+    .describe(
+      'Annotations for the Service of a single API, such as its address or DNS name, by API name. They override annotations.',
+    ),
   loadBalancerClass: objectName('a class', 253).optional().describe('Who gives addresses, where there are several.'),
 });
 
-/** Fields of which each is a way in. */
-export const wayNames = ['gateway', 'ingress', 'service'] as const;
-/** No two of them at once. */
-const pairs = wayNames
-  .flatMap((a, index) => wayNames.slice(index + 1).map((b) => `!(has(self.${a}) && has(self.${b}))`))
-  .join(' && ');
+/** The fields that each enable an exposure method. */
+export const exposureFields = ['gateway', 'ingress', 'service'] as const;
+
+const routesByHost = '(has(self.gateway) || has(self.ingress))';
+const hasLoadBalancer = "(has(self.service) && self.service.type == 'LoadBalancer')";
 
 /** `names`: those of the APIs, each the name of its block and of its host below a domain. */
 export function publicEndpoints(names: readonly string[]) {
   const all = `[${names.map((name) => `'${name}'`).join(', ')}]`;
+  const withConsole = `[${[...names, consoleId].map((name) => `'${name}'`).join(', ')}]`;
+  const isUnique = `self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ${withConsole}.all(b, a == b || h != b + '.' + d)))))`;
   return z
     .strictObject({
       domains: hosts
@@ -71,15 +102,28 @@ export function publicEndpoints(names: readonly string[]) {
     .meta(
       refusedUnless(
         {
-          rule: `(${wayNames.map((way) => `has(self.${way})`).join(' || ')}) && ${pairs}`,
-          message: 'one way leads in: write one of gateway, ingress and service',
+          rule: exposureFields.map((field) => `has(self.${field})`).join(' || '),
+          message: 'at least one of gateway, ingress and service must be set',
+        },
+        {
+          rule: `!has(self.hosts) || !(${routesByHost} || has(self.port)) || ${isUnique}`,
+          message:
+            'hosts must be different for each API when gateway, ingress or port is set, because the APIs share one port',
+        },
+        {
+          rule: `!has(self.port) || ${routesByHost} || ${hasLoadBalancer}`,
+          message: 'port must not be set with service.type NodePort, because Kubernetes allocates the node ports',
+        },
+        {
+          rule: `!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ${withConsole})`,
+          message: `the keys of service.apiAnnotations must be among ${[...names, consoleId].join(', ')}`,
         },
         {
           rule: `!has(self.hosts) || self.hosts.all(name, name in ${all} || name == '${consoleId}')`,
           message: `hosts are those of ${[...names, consoleId].join(', ')}: write one of these names`,
         },
         {
-          rule: `has(self.domains) || (has(self.service) && self.service.type == 'LoadBalancer') || (has(self.hosts) && ${all}.all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || '${consoleId}' in self.hosts))`,
+          rule: `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && ${all}.all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || '${consoleId}' in self.hosts))`,
           message: 'the APIs need names: write domains, or hosts for each of them',
         },
         {

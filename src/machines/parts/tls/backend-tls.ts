@@ -1,9 +1,11 @@
-import { BackendTLSPolicy, Builtin, HTTPRoute, type KubeObject } from '../../../kube/object.ts';
+import { BackendTLSPolicy, Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { Child } from '../../engine/child.ts';
 import { hasOwn, objectFor } from '../../engine/ownership.ts';
 import { tlsPort } from '../../engine/reached.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import { applied, type Judgement } from '../applied.ts';
+import { allSlotsOf, type Slot } from '../openstack/exposure-slots.ts';
+import { gatewayMethod } from '../openstack/exposure.ts';
 import { askedOf, type PublicApi } from '../openstack/public-spec.ts';
 import { optional } from '../optional.ts';
 import { currentOf, type Said } from '../said.ts';
@@ -34,10 +36,13 @@ export function backendsOf(scope: Scope<Cloud>, api: PublicApi): readonly (reado
 
 /** Whether who comes from outside still needs the ports without TLS. */
 export function needsPlain(scope: Scope<Cloud>, apis: readonly PublicApi[]): boolean {
-  if (scope.cr.spec.endpoints?.public === undefined) return false;
-  if (!isAsked(scope)) return true;
+  if (scope.cr.spec.endpoints?.public !== undefined && !isAsked(scope)) return true;
+  // An obsolete route is no longer updated, so it may still name the plaintext port.
+  const usesPlainPort = ({ method, api, live, isDesired }: Slot): boolean =>
+    method !== gatewayMethod || (!isDesired && !usesTlsPort(live, api));
+  if (apis.some((api) => allSlotsOf(scope, api).some(usesPlainPort))) return true;
   if (apis.some((api) => securedOf(liveOf(scope, api)).tls?.mode === 'Required')) return false;
-  return askedOf(apis, scope.cr.spec.endpoints.public).some((api) => {
+  return askedOf(apis, scope.cr.spec.endpoints?.public).some((api) => {
     const route = routeByTLS(scope, api);
     return route === undefined || !acceptance(route).some(({ status }) => status === 'True');
   });
@@ -47,9 +52,11 @@ export function needsPlain(scope: Scope<Cloud>, apis: readonly PublicApi[]): boo
 export function backendChildren(apis: readonly PublicApi[]): readonly Child<Cloud>[] {
   const unlessUsed = (scope: Scope<Cloud>, some: readonly PublicApi[]) => {
     const isUsed = (api: PublicApi): boolean =>
-      routeByTLS(scope, api) !== undefined || (isAsked(scope) && isCalledByTLS(securedOf(liveOf(scope, api))));
-    const isWanted = scope.cr.spec.endpoints?.public?.gateway !== undefined && some.some(isUsed);
-    return isWanted ? undefined : { reason: 'NotNeeded', message: 'no gateway calls by TLS' };
+      routesOf(scope, api).some(({ live }) => usesTlsPort(live, api)) ||
+      (isAsked(scope) &&
+        askedOf([api], scope.cr.spec.endpoints?.public).length > 0 &&
+        isCalledByTLS(securedOf(liveOf(scope, api))));
+    return some.some(isUsed) ? undefined : { reason: 'NotNeeded', message: 'no gateway calls by TLS' };
   };
   const trusted = applied<Cloud>({
     id: trustedId,
@@ -67,8 +74,7 @@ export function backendChildren(apis: readonly PublicApi[]): readonly Child<Clou
     optional(trusted, (scope) => unlessUsed(scope, apis)),
     forEach<Cloud>({
       id: 'backend-tls',
-      names: ({ endpoints }) =>
-        endpoints?.public?.gateway === undefined ? [] : askedOf(apis, endpoints.public).map(({ id }) => id),
+      names: () => apis.map(({ id }) => id),
       child: (id, name) => {
         const own = apis.filter((api) => api.id === name);
         return optional(policyFor(id, name, `${own[0]?.of}-${own[0]?.workload}`), (scope) => unlessUsed(scope, own));
@@ -128,9 +134,17 @@ function isAsked({ cr: { spec } }: Scope<Cloud>): boolean {
 
 /** The route of the API, where it has gone over. */
 function routeByTLS(scope: Scope<Cloud>, api: PublicApi): KubeObject | undefined {
-  const route = scope.lookup.get(HTTPRoute, refOf(scope, api));
+  const route = routesOf(scope, api).find(({ isDesired }) => isDesired)?.live;
+  return usesTlsPort(route, api) ? route : undefined;
+}
+
+function routesOf(scope: Scope<Cloud>, api: PublicApi): readonly Slot[] {
+  return allSlotsOf(scope, api).filter(({ method }) => method === gatewayMethod);
+}
+
+function usesTlsPort(route: KubeObject | undefined, api: PublicApi): boolean {
   const { rules } = (route?.['spec'] ?? {}) as { rules?: { backendRefs?: { port?: number }[] }[] };
-  return rules?.[0]?.backendRefs?.[0]?.port === tlsPort(api.port) ? route : undefined;
+  return rules?.[0]?.backendRefs?.[0]?.port === tlsPort(api.port);
 }
 
 function liveOf(scope: Scope<Cloud>, api: PublicApi): KubeObject | undefined {

@@ -1,0 +1,192 @@
+import { Builtin, HTTPRoute, type KubeObject, type ResourceType } from '../../../kube/object.ts';
+import { currentOf, type Said } from '../said.ts';
+import type { exposureFields, PublicEndpoints } from './public-spec.ts';
+
+/** A method of exposing the APIs outside the cluster. It has one object for each API. */
+export interface ExposureMethod {
+  /** The field of `endpoints.public` that enables it. */
+  readonly field: (typeof exposureFields)[number];
+  /** The prefix of its child IDs. */
+  readonly id: string;
+  readonly type: ResourceType;
+  /** The suffix of its object names. */
+  readonly suffix?: string;
+  /** The settings that cannot change on an object without interrupting its clients. A change creates a second object. */
+  readonly identity: (desired: PublicEndpoints) => readonly unknown[];
+  readonly annotations?: (desired: PublicEndpoints, api: string) => Readonly<Record<string, string>> | undefined;
+  readonly spec: (backend: Backend, desired: PublicEndpoints) => object;
+  /** The hosts that a live object routes. */
+  readonly hosts: (live: KubeObject) => readonly string[];
+  /** Returns why a live object does not accept traffic yet, or undefined if it does. */
+  readonly check: (live: KubeObject, desired: PublicEndpoints) => NotReady | undefined;
+}
+
+export interface NotReady {
+  readonly reason: string;
+  readonly message: string;
+  readonly stalled?: true;
+}
+
+/** The API that an object routes to. */
+export interface Backend {
+  readonly hosts: readonly string[];
+  /** The Secret with which an Ingress terminates TLS. Undefined for plain HTTP. */
+  readonly tlsSecret: string | undefined;
+  /** The cluster-internal Service. */
+  readonly service: string;
+  readonly port: number;
+  /** Port and weight of each backend of an HTTPRoute, which may connect over TLS. */
+  readonly backends: readonly (readonly [number, number])[];
+  /** True if requests must not time out, as for image uploads. */
+  readonly transfers: boolean;
+  /** The labels of the API Pods. */
+  readonly selector: Readonly<Record<string, string>>;
+}
+
+export const updatePending: NotReady = { reason: 'RouteNotAccepted', message: 'it is being changed' };
+
+export const gatewayMethod: ExposureMethod = {
+  field: 'gateway',
+  id: 'public-route',
+  type: HTTPRoute,
+  identity: ({ gateway }) => [gateway?.namespace, gateway?.name, gateway?.sectionName],
+  spec: (
+    { hosts: hostnames, service: name, backends, transfers },
+    { gateway: { backendTLS: _, ...gateway } = { name: '' } },
+  ) => ({
+    parentRefs: [{ group: HTTPRoute.group, kind: 'Gateway', ...gateway }],
+    hostnames,
+    rules: [
+      {
+        matches: [{ path: { type: 'PathPrefix', value: '/' } }],
+        backendRefs: backends.map(([port, weight]) => ({ group: '', kind: 'Service', name, port, weight })),
+        ...(transfers ? { timeouts: { request: '0s' } } : {}),
+      },
+    ],
+  }),
+  hosts: (live) => (live['spec'] as RouteSpec).hostnames ?? [],
+  check: (live, { gateway: { name, namespace = live.metadata.namespace } = { name: '' } }) => {
+    const { parents = [] } = (live['status'] ?? {}) as RouteStatus;
+    const conditions = parents
+      .filter(
+        ({ parentRef }) => parentRef.name === name && (parentRef.namespace ?? live.metadata.namespace) === namespace,
+      )
+      .flatMap((parent) => parent.conditions ?? []);
+    const gateway = `Gateway/${name} in ${namespace}`;
+    const accepted = currentOf(live, conditions, 'Accepted');
+    const [first] = accepted;
+    if (first === undefined)
+      return conditions.length > 0
+        ? updatePending
+        : { reason: 'RouteNotAccepted', message: `no controller has accepted it for ${gateway}` };
+    if (accepted.every(({ status }) => status !== 'True')) {
+      const message = `${gateway} rejected it: ${first.reason}: ${first.message}`;
+      return { reason: 'RouteNotAccepted', message, stalled: true };
+    }
+    // A Gateway accepts a route whose backends it cannot resolve, and responds to its requests with status 500.
+    const unresolved = currentOf(live, conditions, 'ResolvedRefs').find(({ status }) => status === 'False');
+    if (unresolved === undefined) return undefined;
+    const message = `${gateway} cannot resolve its backend: ${unresolved.reason}: ${unresolved.message}`;
+    return { reason: 'BackendUnavailable', message };
+  },
+};
+
+export const ingressMethod: ExposureMethod = {
+  field: 'ingress',
+  id: 'public-ingress',
+  type: Builtin.Ingress,
+  identity: ({ ingress }) => [ingress?.className, ingress?.annotations?.['kubernetes.io/ingress.class']],
+  annotations: ({ ingress }) => ingress?.annotations,
+  spec: ({ hosts, tlsSecret, service, port }, { ingress }) => ({
+    ...(ingress?.className === undefined ? {} : { ingressClassName: ingress.className }),
+    ...(tlsSecret === undefined ? {} : { tls: [{ hosts, secretName: tlsSecret }] }),
+    rules: hosts.map((host) => ({
+      host,
+      http: {
+        paths: [{ path: '/', pathType: 'Prefix', backend: { service: { name: service, port: { number: port } } } }],
+      },
+    })),
+  }),
+  hosts: (live) => ((live['spec'] as IngressSpec).rules ?? []).flatMap(({ host }) => host ?? []),
+  // An address is the only sign that a controller has admitted an Ingress.
+  check: (live, { ingress }) => {
+    if (ingress?.waitForAddress === false || addressOf(live) !== undefined) return undefined;
+    const message =
+      'no ingress controller has published an address for it; check endpoints.public.ingress.className, ' +
+      'or set waitForAddress to false if the controller does not publish addresses';
+    return { reason: 'AddressPending', message };
+  },
+};
+
+const serviceMethod: ExposureMethod = {
+  field: 'service',
+  id: 'public-service',
+  type: Builtin.Service,
+  suffix: 'public',
+  identity: ({ service, port }) => [
+    service?.type,
+    service?.loadBalancerClass,
+    service?.type === 'NodePort' ? undefined : port,
+  ],
+  annotations: ({ service }, api) => ({ ...service?.annotations, ...service?.apiAnnotations?.[api] }),
+  spec: ({ selector, port }, { service, port: publicPort = port }) => ({
+    type: service?.type,
+    ...(service?.loadBalancerClass === undefined ? {} : { loadBalancerClass: service.loadBalancerClass }),
+    selector,
+    ports: [{ name: 'api', port: service?.type === 'NodePort' ? port : publicPort, protocol: 'TCP', targetPort: port }],
+  }),
+  hosts: () => [],
+  check: (live) => {
+    const { type, ports = [] } = live['spec'] as ServiceSpec;
+    const isAllocated = type === 'NodePort' ? ports[0]?.nodePort !== undefined : addressOf(live) !== undefined;
+    return isAllocated
+      ? undefined
+      : { reason: 'AddressPending', message: 'no load balancer has assigned it an address' };
+  },
+};
+
+/** In the order of their precedence for the catalog URL. */
+export const exposureMethods: readonly ExposureMethod[] = [gatewayMethod, ingressMethod, serviceMethod];
+
+/** Returns the external port of a Service, and its address if it has a load balancer. */
+export function externalAddressOf(live: KubeObject): {
+  readonly address?: string | undefined;
+  readonly port?: number | undefined;
+} {
+  const { type, ports: [port] = [] } = live['spec'] as ServiceSpec;
+  return { address: addressOf(live), port: type === 'NodePort' ? port?.nodePort : port?.port };
+}
+
+/** Returns the name of the Secret with which a live Ingress terminates TLS. */
+export function tlsSecretOf(live: KubeObject | undefined): string | undefined {
+  return (live?.['spec'] as IngressSpec | undefined)?.tls?.[0]?.secretName;
+}
+
+function addressOf(live: KubeObject): string | undefined {
+  const { loadBalancer } = (live['status'] ?? {}) as {
+    loadBalancer?: { ingress?: { ip?: string; hostname?: string }[] };
+  };
+  const [{ ip, hostname } = {}] = loadBalancer?.ingress ?? [];
+  return hostname ?? (ip?.includes(':') === true ? `[${ip}]` : ip);
+}
+
+interface ServiceSpec {
+  readonly type?: string;
+  readonly ports?: readonly { readonly port?: number; readonly nodePort?: number }[];
+}
+
+interface IngressSpec {
+  readonly rules?: readonly { readonly host?: string }[];
+  readonly tls?: readonly { readonly secretName?: string }[];
+}
+
+interface RouteSpec {
+  readonly hostnames?: readonly string[];
+}
+
+interface RouteStatus {
+  readonly parents?: readonly {
+    readonly parentRef: { readonly name: string; readonly namespace?: string };
+    readonly conditions?: readonly Said[];
+  }[];
+}
