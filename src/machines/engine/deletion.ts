@@ -224,7 +224,7 @@ function ownLive(scope: Scope<unknown>, child: Child<unknown>): Own[] {
 function hasStalledDeletion({ type, object }: Own): boolean {
   const status = type.group === GROUP ? storedStatus(object) : undefined;
   const isStalled = status?.conditions.some((one) => one.type === 'Stalled' && one.status === 'True') === true;
-  return isStalled && status.state === 'Deleting';
+  return isStalled && status.state.startsWith('Deleting');
 }
 
 function gone(remaining: readonly Own[], verb: string): StepFact {
