@@ -65,6 +65,11 @@ async function deleteAndAwait(
   await until(cloud, () => isReady(cloud.cr(controlPlane, 'c')));
 }
 
+function setPaused(cloud: TestCloud, isPaused: boolean) {
+  const annotations = { 'openstack.k8s.io/paused': String(isPaused) };
+  return cloud.admin.mergePatch(cloud.typeOf(controlPlane), { namespace, name: 'c' }, { metadata: { annotations } });
+}
+
 describe('a deleted child of a control plane with deletionPolicy Delete', () => {
   it.each([
     ...children.map((kind) => ({ kind, propagation: 'Background' as const, profile: 'default', spec: basic })),
@@ -87,6 +92,19 @@ describe('a deleted child of a control plane with deletionPolicy Delete', () => 
     expect(created.Job).toEqual([]);
   });
 
+  it.each(['MariaDB', 'OVNNetwork', 'Keystone', 'Neutron'])(
+    'restarts no dependent Pod while %s is absent',
+    async (kind) => {
+      const { cloud, created } = await start(secure);
+      await setPaused(cloud, true);
+      await cloud.admin.delete(cloud.typeOf(kind), { namespace, name: nameOf(kind) });
+      await until(cloud, () => cloud.cr(kind, nameOf(kind)) === undefined && !isReady(cloud.cr('Nova', 'c-nova')));
+      await setPaused(cloud, false);
+      await until(cloud, () => children.every((child) => isReady(cloud.cr(child, nameOf(child)))));
+      expect(created).toEqual({ Job: [], Pod: [] });
+    },
+  );
+
   it('is not upgraded by being recreated', async () => {
     const { cloud } = await start({ ...basic, release: '2025.1' });
     const releaseOf = (kind: string) => (cloud.cr(kind, nameOf(kind))?.['spec'] as { release?: string }).release;
@@ -99,12 +117,11 @@ describe('a deleted child of a control plane with deletionPolicy Delete', () => 
 
   it('leaves no workload behind if the control plane is deleted before it recreates the child', async () => {
     const { cloud } = await start(basic);
-    const [type, ref] = [cloud.typeOf(controlPlane), { namespace, name: 'c' }];
-    await cloud.admin.mergePatch(type, ref, { metadata: { annotations: { 'openstack.k8s.io/paused': 'true' } } });
+    await setPaused(cloud, true);
     await cloud.admin.delete(cloud.typeOf('Placement'), { namespace, name: 'c-placement' });
     await until(cloud, () => cloud.cr('Placement', 'c-placement') === undefined);
     expect(cloud.get(Builtin.Deployment, 'c-placement-api')).toBeDefined();
-    await cloud.admin.delete(type, ref);
+    await cloud.admin.delete(cloud.typeOf(controlPlane), { namespace, name: 'c' });
     await until(cloud, () => workloads(cloud).every(({ metadata }) => !metadata.name.startsWith('c-')));
   });
 });

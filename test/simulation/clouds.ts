@@ -170,6 +170,18 @@ const special: readonly Workload[] = [
   }),
   deleted('deletion, Retain', {}),
   deleted('deletion, Delete', { deletionPolicy: 'Delete' }),
+  whole('child deletion, Delete', {
+    before: (stage) => risen(stage, { deletionPolicy: 'Delete' }),
+    story: async (stage) => {
+      const mariadb = () => child(stage, 'MariaDB', 'mariadb')?.metadata.uid;
+      const volume = () => stage.find(Builtin.PersistentVolumeClaim, 'data-cloud-mariadb-0')?.metadata.uid;
+      const [oldMariadb, oldVolume] = [mariadb(), volume()];
+      await stage.remove(stage.typeOf('MariaDB'), 'cloud-mariadb');
+      await stage.until('the MariaDB is recreated', () => ![undefined, oldMariadb].includes(mariadb()));
+      await stage.ready('MariaDB/cloud-mariadb', cloud);
+      stage.check('the MariaDB has its old volume', volume() === oldVolume);
+    },
+  }),
   whole('deletion, namespace', {
     before: (stage) => risen(stage, { deletionPolicy: 'Delete' }),
     story: async (stage) => {

@@ -10,7 +10,7 @@ import { keyText, learn, outlive, overtake, type Key, type Ledger, type Lesson }
 import { Locks } from './locks.ts';
 import { fact, fold, type Facts, type Lifecycle, type StepFact } from './machine/facts.ts';
 import { selectorFor } from './ownership.ts';
-import { completeTransfer } from './recreation.ts';
+import { completeTransfer, trackPeers } from './recreation.ts';
 import type { Resource } from './resource.ts';
 import { isGatedRotation, pendingRotation } from './rotation-gate.ts';
 import { type Attempts, type Scope, type SecretView } from './scope.ts';
@@ -45,7 +45,8 @@ interface Seen {
 }
 
 /** Pure: reads the world through `lookup` and folds what it sees. */
-export function observe(kind: Kind, cr: Resource<unknown>, world: World): View {
+export function observe(kind: Kind, cr: Resource<unknown>, cluster: World): View {
+  const { world, hasMissingPeer } = trackPeers(cr, cluster);
   const lifecycle = lifecycleOf(cr);
   let scope = scopeFor(kind, cr, world, world.ledger);
   for (const rebase of [(first: Scope<unknown>) => rewritten(kind, first), ...(kind.plan.rebase ?? [])]) {
@@ -79,7 +80,7 @@ export function observe(kind: Kind, cr: Resource<unknown>, world: World): View {
   const rotation = seen.find(({ child, finding }) => isGatedRotation(child, finding));
   const pending = rotation && pendingRotation(cr, rotation.child, Object.values(steps), world);
   const actionable = pending === undefined ? seen : seen.map(withoutGatedRotation);
-  const dues = ending === undefined ? duesOf(actionable) : new Map<string, readonly Due[]>();
+  const dues = ending === undefined ? duesOf(actionable, hasMissingPeer()) : new Map<string, readonly Due[]>();
   const deletion = lifecycle === 'deleting' ? deletionOf(kind, scope, world) : undefined;
   for (const [step, due] of Object.entries(deletion?.dues ?? {})) dues.set(step, due);
   const all = [...findings, ...(deletion?.findings ?? [])];
@@ -183,7 +184,7 @@ const workloads: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
  * an older password would count as one with the new. While nobody can say what a configuration should be, nobody can say
  * whether Pods have another one: they stay as they are.
  */
-function duesOf(seen: readonly Seen[]): Map<string, readonly Due[]> {
+function duesOf(seen: readonly Seen[], hasMissingPeer: boolean): Map<string, readonly Due[]> {
   const secrets = seen.filter(({ child }) => child.type.kind === 'Secret');
   const isDue = secrets.some(({ finding: { due } }) => due !== undefined && due.verb !== 'reclaim');
   // The configuration has the only copy of the key that was there before.
@@ -205,6 +206,7 @@ function duesOf(seen: readonly Seen[]): Map<string, readonly Due[]> {
   const dues = new Map<string, readonly Due[]>();
   for (const { part, child, finding } of seen) {
     const { due } = finding;
+    if (hasMissingPeer && due?.verb === 'apply' && due.cause === 'desiredState') continue;
     if (due !== undefined && mayBe(child, due)) dues.set(part, [...(dues.get(part) ?? []), due]);
   }
   return dues;

@@ -3,6 +3,7 @@ import type { Child, Due, Finding } from './child.ts';
 import { parsedSpec, type Kind } from './kind.ts';
 import { controllerOf } from './ownership.ts';
 import type { Scope } from './scope.ts';
+import { storedStatus } from './status/stored.ts';
 import type { World } from './world.ts';
 
 /**
@@ -47,6 +48,20 @@ export function completeTransfer(scope: Scope<unknown>, child: Child<unknown>, f
   const owners = ownersExcept(object, [parent.uid]);
   if (owners.length === object.metadata.ownerReferences?.length) return finding;
   return { ...finding, due: setOwners(child.type, object, owners, `${scope.kind}/${scope.name} owns it again`) };
+}
+
+/**
+ * Returns a world that records whether a child of a control plane has read a resource that is absent or has no status yet.
+ * That resource is being recreated. The desired state is incomplete meanwhile, and applying it would restart Pods twice.
+ */
+export function trackPeers(cr: KubeObject, world: World): { world: World; hasMissingPeer: () => boolean } {
+  let hasMissingPeer = false;
+  const peer: World['peer'] = (kind, name) => {
+    const found = world.peer(kind, name);
+    hasMissingPeer ||= found === undefined || storedStatus(found) === undefined;
+    return found;
+  };
+  return { world: controllerOf(cr) === undefined ? world : { ...world, peer }, hasMissingPeer: () => hasMissingPeer };
 }
 
 function ownersExcept({ metadata }: KubeObject, uids: readonly (string | undefined)[]) {
