@@ -176,6 +176,7 @@ export function cloudScenarios(
     it('makes a resource again that somebody deleted, with its data, and runs nothing', async () => {
       const it = await readyControlPlane();
       const secrets = await it.generated();
+      const jobs = await it.jobs();
       const before = (await it.need('Nova', 'cloud-nova')).metadata.uid;
       await it.delete('Nova', 'cloud-nova');
       await it.until('there is another Nova', async () => {
@@ -184,7 +185,7 @@ export function cloudScenarios(
       });
       await ready(it);
       expect(await it.generated()).toEqual(secrets);
-      expect(Object.keys(await it.jobs()).filter((job) => job.startsWith('cloud-nova'))).toEqual([]);
+      expect(await it.jobs()).toEqual(jobs);
     });
 
     it('runs nothing again when every status is lost, and every Job, and the operator is killed', async () => {
