@@ -69,7 +69,7 @@ it('does not start the old version on upgraded data when the image is reverted d
   const expected = await checksum('m-0');
   const setImage = (name: string) => write({ galeraEnabled: true, replicas: 3, spread: 'Preferred', image: name });
   const cause = async () =>
-    ((await get(namespace, 'mariadb', 'm'))?.['status'] as { cause?: { reason: string; name: string } }).cause;
+    ((await get(namespace, 'mariadb', 'm'))?.['status'] as { cause?: { reason: string } } | undefined)?.cause;
 
   // A named pipe blocks the start script of m-1, so the rollout stops after m-2 has been upgraded.
   const versionFile = '/var/lib/mysql/server-version';
