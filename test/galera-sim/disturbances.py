@@ -32,6 +32,20 @@ def volume_is_lost(world, pod):
     world.group.give_up()
 
 
+# detects-mutation: incomplete-copy-initialized
+def donors_are_lost(world, pod):
+    """The member loses its volume. During its state transfer, all other members lose theirs."""
+    volume_is_lost(world, pod)
+    deadline = world.clock.now + 30
+    while not pod.volume.is_incomplete():
+        if world.clock.now > deadline:
+            return
+        world.clock.sleep(0.5)
+    for other in world.members():
+        if other is not pod:
+            volume_is_lost(world, other)
+
+
 # detects-mutation: returning-writer-keeps-role
 def stands_still(world, pod):
     """As when its machine is moved."""

@@ -55,10 +55,11 @@ def resize(world, replicas):
 def resize_randomly(world):
     """Applies a random sequence of replica counts. Before each one, members fall behind or lose their volumes."""
     random = world.random
+    faults = [disturbances.volume_is_lost, disturbances.node_is_lost] * 3 + [disturbances.donors_are_lost]
     for _ in range(random.randrange(3, 8)):
         world.clock.sleep(5)
         for pod in random.sample(world.members(), min(world.size, random.choice([0, 1, 1, 2]))):
-            fault = random.choice([disturbances.volume_is_lost, disturbances.node_is_lost])
+            fault = random.choice(faults)
             world.note('---', fault.__name__, pod.name)
             fault(world, pod)
             # A short pause can end during a state transfer.
