@@ -27,6 +27,7 @@ import { certificateFiles, serverCertificate, speakingTLS, tlsField, tlsStatus }
 import { claimToWaitFor, volumeOf } from './parts/data/volume.ts';
 import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { apart, directPod, imageFor } from './parts/pods/pod-spec.ts';
+import { updatedAfterMigrations } from './parts/pods/migration.ts';
 import { service } from './parts/pods/service.ts';
 import { statefulSet } from './parts/pods/stateful-set.ts';
 import { oneOrSeveral } from './parts/several.ts';
@@ -132,46 +133,48 @@ export const mariadb = defineKind(
           }),
           neverOlder(
             speakingTLS(
-              statefulSet<Spec>({
-                id: 'server',
-                suffix: '',
-                service: (scope) => (isCluster(scope.cr.spec) ? childName(scope, 'members') : scope.name),
-                replicas: (cr) => cr.replicas,
-                areMembers: isCluster,
-                unless: (scope) =>
-                  isCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume, 'galeraEnabled: true'),
-                image: (scope) => imageFor(scope, 'mariadb-server'),
-                storage: (cr) => cr.storage,
-                config: (scope) => sourceOf(scope, files),
-                pod: (scope) => ({
-                  ...(isCluster(scope.cr.spec) ? apart(scope, 'server', scope.cr.spec.spread) : {}),
-                  ...directPod(scope, {
-                    name: 'mariadb',
-                    image: imageFor(scope, 'mariadb-server'),
-                    user,
-                    command: ['bash', '-c', 'bash /etc/mariadb/check-version.sh && exec bash /etc/mariadb/start.sh'],
-                    ports: { mysql: 3306 },
-                    mounts: [
-                      { at: '/etc/mariadb', secret: childName(scope, 'config') },
-                      { at: '/var/lib/mysql', volume: 'data' },
-                      { at: '/run/mysqld', empty: true },
-                      { at: '/tmp', empty: true },
-                      ...(isCluster(scope.cr.spec) ? memberMounts(scope) : []),
-                    ],
-                    startup: { exec: { command: query }, periodSeconds: 1, failureThreshold: 300, timeoutSeconds: 5 },
-                    readiness: {
-                      exec: { command: isWell },
-                      periodSeconds: 5,
-                      timeoutSeconds: 5,
-                    },
-                    liveness: { exec: { command: ping }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 },
-                    grace: 60,
-                    requests: { cpu: '200m', memory: '384Mi' },
-                    placement: scope.cr.spec,
-                    ...(isCluster(scope.cr.spec) ? member(scope) : {}),
+              updatedAfterMigrations(
+                statefulSet<Spec>({
+                  id: 'server',
+                  suffix: '',
+                  service: (scope) => (isCluster(scope.cr.spec) ? childName(scope, 'members') : scope.name),
+                  replicas: (cr) => cr.replicas,
+                  areMembers: isCluster,
+                  unless: (scope) =>
+                    isCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume, 'galeraEnabled: true'),
+                  image: (scope) => imageFor(scope, 'mariadb-server'),
+                  storage: (cr) => cr.storage,
+                  config: (scope) => sourceOf(scope, files),
+                  pod: (scope) => ({
+                    ...(isCluster(scope.cr.spec) ? apart(scope, 'server', scope.cr.spec.spread) : {}),
+                    ...directPod(scope, {
+                      name: 'mariadb',
+                      image: imageFor(scope, 'mariadb-server'),
+                      user,
+                      command: ['bash', '-c', 'bash /etc/mariadb/check-version.sh && exec bash /etc/mariadb/start.sh'],
+                      ports: { mysql: 3306 },
+                      mounts: [
+                        { at: '/etc/mariadb', secret: childName(scope, 'config') },
+                        { at: '/var/lib/mysql', volume: 'data' },
+                        { at: '/run/mysqld', empty: true },
+                        { at: '/tmp', empty: true },
+                        ...(isCluster(scope.cr.spec) ? memberMounts(scope) : []),
+                      ],
+                      startup: { exec: { command: query }, periodSeconds: 1, failureThreshold: 300, timeoutSeconds: 5 },
+                      readiness: {
+                        exec: { command: isWell },
+                        periodSeconds: 5,
+                        timeoutSeconds: 5,
+                      },
+                      liveness: { exec: { command: ping }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 },
+                      grace: 60,
+                      requests: { cpu: '200m', memory: '384Mi' },
+                      placement: scope.cr.spec,
+                      ...(isCluster(scope.cr.spec) ? member(scope) : {}),
+                    }),
                   }),
                 }),
-              }),
+              ),
             ),
             { image: (scope) => imageFor(scope, 'mariadb-server') },
           ),

@@ -79,6 +79,15 @@ describe('A running schema migration', () => {
     });
   });
 
+  it('delays a restart of its MariaDB until it has finished', async () => {
+    const server = () => cloud.get(Builtin.Pod, 'mariadb-0')?.metadata.uid;
+    const before = server();
+    await cloud.apply('MariaDB', 'mariadb', { resources: { requests: { memory: '1Gi' } } });
+    await until(() => server() !== before);
+    expect(migrationPod()).toMatchObject({ status: { phase: 'Succeeded' } });
+    await until(() => isReady(keystone()));
+  });
+
   it.each([
     ['a rollback', { spec: { release: '2026.1' } }],
     ['another image', { spec: { image: 'quay.io/openstack.kolla/keystone:2026.2-other' } }],

@@ -33,6 +33,7 @@ export function barrenScope(kind: Kind, cr: KubeObject): Scope<unknown> {
       nodesRunning: () => [],
       refusal: () => undefined,
       labelled: () => [],
+      podsOfDependents: () => [],
       pods: () => [],
     },
     settings: defaultSettings,
@@ -103,6 +104,7 @@ function lookupOf(cluster: Cluster, kind: Kind, cr: KubeObject): Lookup {
     isServed: () => true,
     nodesRunning: () => [],
     refusal: () => undefined,
+    podsOfDependents: () => [],
     labelled: (type) =>
       cluster
         .list(type, { [Label.name]: kind.declaration.kind.toLowerCase(), [Label.instance]: cr.metadata.name })

@@ -58,6 +58,7 @@ export function scopeWith<Spec = object>(given: Partial<Given<Spec>> = {}): Scop
       isServed: () => true,
       nodesRunning: () => [],
       refusal: (uid) => given.refusals?.[uid],
+      podsOfDependents: () => [],
       labelled: (type) => objects.filter((object) => object.kind === type.kind),
       pods: (_, labels) =>
         objects.filter(

@@ -56,6 +56,8 @@ export const Label = {
   instance: 'app.kubernetes.io/instance',
   component: 'app.kubernetes.io/component',
   managedBy: 'app.kubernetes.io/managed-by',
+  /** On the Pod of a migration Job. */
+  migration: `${GROUP}/migration`,
   /** Read by backup tools: what can be made again had better be, than restored beside what is made again. */
   notBackedUp: 'velero.io/exclude-from-backup',
 } as const;

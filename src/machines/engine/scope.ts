@@ -69,6 +69,8 @@ export interface Lookup {
   labelled(type: ResourceType): readonly KubeObject[];
   /** Returns the names of the nodes that have a Pod of a component of another resource in the namespace. */
   nodesRunning(resource: Pick<Peer, 'kind' | 'name'>, component: string): readonly string[];
+  /** Pods of the resources that depend on this one. Their changes trigger no reconcile, and their messages are not redacted. */
+  podsOfDependents(): readonly KubeObject[];
   /** Pods that carry all these labels. */
   pods(namespace: string, labels: Readonly<Record<string, string>>): readonly KubeObject[];
 }

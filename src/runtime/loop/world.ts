@@ -104,6 +104,7 @@ export async function worldFor(
           .ofOwner(Builtin.Pod, namespace, peer.kind, peer.name)
           .filter(({ metadata }) => metadata.labels?.[Label.component] === component),
       ),
+    podsOfDependents: () => podsOfDependents(caches, kinds, cr),
     pods: (_, labels) =>
       pods.filter((pod) => Object.entries(labels).every(([name, value]) => pod.metadata.labels?.[name] === value)),
   };
@@ -132,6 +133,18 @@ export async function worldFor(
       return type === undefined ? undefined : caches.get(type, { namespace, name: peer });
     },
   };
+}
+
+function podsOfDependents(caches: Caches, kinds: readonly Kind[], cr: Resource<unknown>): KubeObject[] {
+  const { namespace = '', name } = cr.metadata;
+  return kinds.flatMap((kind) => {
+    const uses = Object.values(kind.plan.uses ?? {}).filter((use) => use.kind === cr.kind);
+    return caches.inNamespace(kind.type, namespace).flatMap((other) => {
+      const parsed = parse(kind, other);
+      const isDependent = typeof parsed !== 'string' && uses.some((use) => use.ref(parsed.spec) === name);
+      return isDependent ? caches.ofOwner(Builtin.Pod, namespace, other.kind, other.metadata.name) : [];
+    });
+  });
 }
 
 function isComponent({ children }: Kind, name: string): boolean {

@@ -6,6 +6,7 @@ import { childName, type Scope } from '../../engine/scope.ts';
 import type { Ini } from '../../engine/text.ts';
 import { optional } from '../optional.ts';
 import { budget } from '../pods/budget.ts';
+import { updatedAfterMigrations } from '../pods/migration.ts';
 import { besideImage, directPod, little, type Mount, type Program } from '../pods/pod-spec.ts';
 import { service } from '../pods/service.ts';
 import { deployment } from '../pods/workload.ts';
@@ -72,31 +73,33 @@ export const galeraProxies: readonly Child<Galera>[] = [
   budget<Galera>({ of: server.id, replicas: server.replicas, areMembers: true }),
   budget<Galera>({ of: 'proxy', replicas: proxies }),
   ofCluster(
-    deployment<Galera>({
-      id: 'proxy',
-      replicas: proxies,
-      image: proxyImage,
-      pod: (scope) =>
-        directPod(scope, {
-          name: 'haproxy',
-          image: proxyImage(scope),
-          user: 42454,
-          command: ['sh', '-ec', proxyScript],
-          ports: { mysql: 3306, health: 8404 },
-          mounts: [
-            { at: '/etc/haproxy', secret: childName(scope, 'proxy-config') },
-            { at: '/etc/members.crt', secret: transportOf(scope), file: 'ca.crt' },
-          ],
-          startup: { ...asked('/'), periodSeconds: 1, failureThreshold: 60 },
-          // Not while another takes over: that a name has no address is remembered.
-          readiness: { ...asked('/ready'), periodSeconds: 2, failureThreshold: 15 },
-          liveness: { ...asked('/'), periodSeconds: 10, failureThreshold: 3 },
-          grace: 40,
-          // Every query goes through it.
-          requests: { ...little, cpu: '100m' },
-          placement: scope.cr.spec,
-        }),
-    }),
+    updatedAfterMigrations(
+      deployment<Galera>({
+        id: 'proxy',
+        replicas: proxies,
+        image: proxyImage,
+        pod: (scope) =>
+          directPod(scope, {
+            name: 'haproxy',
+            image: proxyImage(scope),
+            user: 42454,
+            command: ['sh', '-ec', proxyScript],
+            ports: { mysql: 3306, health: 8404 },
+            mounts: [
+              { at: '/etc/haproxy', secret: childName(scope, 'proxy-config') },
+              { at: '/etc/members.crt', secret: transportOf(scope), file: 'ca.crt' },
+            ],
+            startup: { ...asked('/'), periodSeconds: 1, failureThreshold: 60 },
+            // Not while another takes over: that a name has no address is remembered.
+            readiness: { ...asked('/ready'), periodSeconds: 2, failureThreshold: 15 },
+            liveness: { ...asked('/'), periodSeconds: 10, failureThreshold: 3 },
+            grace: 40,
+            // Every query goes through it.
+            requests: { ...little, cpu: '100m' },
+            placement: scope.cr.spec,
+          }),
+      }),
+    ),
   ),
 ];
 

@@ -362,7 +362,12 @@ function manifest<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>
       ...(protection === undefined ? { activeDeadlineSeconds: scope.settings.jobDeadlineSeconds } : {}),
       template: {
         metadata: {
-          labels: { ...selectorFor(scope, task.id), [Label.managedBy]: MANAGED_BY, ...outOfMesh.labels },
+          labels: {
+            ...selectorFor(scope, task.id),
+            [Label.managedBy]: MANAGED_BY,
+            ...outOfMesh.labels,
+            ...protection?.labels,
+          },
           annotations: { ...outOfMesh.annotations, ...protection?.annotations },
         },
         spec: directPod(

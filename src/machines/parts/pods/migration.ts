@@ -1,14 +1,17 @@
 import { Builtin } from '../../../kube/object.ts';
+import { Label } from '../../engine/annotations.ts';
 import type { Child } from '../../engine/child.ts';
 import { objectFor, selectorFor } from '../../engine/ownership.ts';
 import { applied } from '../applied.ts';
 import { optional } from '../optional.ts';
+import { hasEnded, hasStarted, isUnheard } from './pods.ts';
 
 /**
  * Settings for the Pod of a migration Job (ADR 29). MariaDB cannot roll back a schema change, so an interrupted
  * migration can fail on every retry.
  */
 export const migrationPod = {
+  labels: { [Label.migration]: 'true' },
   annotations: {
     'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false',
     'karpenter.sh/do-not-disrupt': 'true',
@@ -41,4 +44,26 @@ export function withMigrationBudget<Spec>(job: Child<Spec>): readonly Child<Spec
       job.lock?.holds(scope) === undefined ? { reason: 'NotNeeded', message: 'no migration is running' } : undefined,
   );
   return [job, { ...budget, look: (scope) => ({ ...budget.look(scope), beside: true }) }];
+}
+
+const MIGRATION_POLL_MS = 10_000;
+
+/** Returns a database workload that is not updated while it serves a running migration, which a restart would interrupt. */
+export function updatedAfterMigrations<Spec>(workload: Child<Spec>): Child<Spec> {
+  return {
+    ...workload,
+    look: (scope) => {
+      const found = workload.look(scope);
+      const { due, ...rest } = found;
+      if (due?.verb !== 'apply' || due.cause !== 'desiredState' || found.serves !== true) return found;
+      const migration = scope.lookup
+        .podsOfDependents()
+        .filter((pod) => pod.metadata.labels?.[Label.migration] !== undefined)
+        .find((pod) => hasStarted([pod]) && !hasEnded(pod) && !isUnheard(pod));
+      if (migration === undefined) return found;
+      const name = `${workload.type.kind}/${workload.nameIn(scope)}`;
+      const message = `${name} will be updated when the migration in Pod/${migration.metadata.name} has finished`;
+      return { ...rest, is: 'progressing', reason: 'Waiting', message, wakeAt: scope.now + MIGRATION_POLL_MS };
+    },
+  };
 }
