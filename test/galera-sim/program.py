@@ -163,7 +163,7 @@ def start(world, pod):
             read=lambda stream, _: stream.read(),
         ),
         'select': Names(select=select),
-        'shutil': Names(rmtree=lambda path, **_: pod.volume.remove(path)),
+        'shutil': Names(rmtree=lambda path, **_: pod.volume.remove(path), copyfile=lambda _, target: target),
         'signal': Names(SIGTERM=15, signal=lambda _, does: setattr(pod, 'leave', does)),
         'socket': Names(
             SOCK_STREAM=1,

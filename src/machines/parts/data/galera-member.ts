@@ -352,7 +352,10 @@ def leave(*_):
 
 if __name__ == '__main__':
     provider = [file for place in ('lib', 'lib64') for file in glob.glob(f'/usr/{place}/galera*/libgalera_smm.so')]
-    program = ['mariadbd', f'--defaults-file={etc}/my.cnf', f'--wsrep-provider={provider[0]}']
+    # mariadbd passes the resolved path of this file to the SST scripts. In a Secret volume, the kubelet deletes that path
+    # when the Secret changes, and the member could no longer be a donor.
+    config = shutil.copyfile(f'{etc}/my.cnf', '/run/mysqld/my.cnf')
+    program = ['mariadbd', f'--defaults-file={config}', f'--wsrep-provider={provider[0]}']
     trusted = ssl.create_default_context(cafile=f'{etc}-transport/ca.crt')
     trusted.check_hostname = False
     Server.tls.load_cert_chain(f'{etc}-transport/tls.crt', f'{etc}-transport/tls.key')
