@@ -229,7 +229,7 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                                   message: write the key of a label, such as disk or example.com/disk
-                              description: What its controller is told, such as no limit for the size of an image.
+                              description: Annotations for each Ingress, such as one that removes the upload size limit.
                               type: object
                               additionalProperties:
                                 type: string

@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { conditionOf, isReady, namespace, readyCloud, type TestCloud } from '../../test/support/cloud.ts';
 import { install } from '../../test/support/install.ts';
 import { BackendTLSPolicy, Builtin, HTTPRoute, refOf, type KubeObject, type ResourceType } from '../kube/object.ts';
+import { storedLedger, storedStatus } from './engine/status/stored.ts';
+import { securedOf } from './parts/tls/cloud-tls.ts';
 
 const controlPlane = 'OpenStackControlPlane';
 const base = { ovnNetwork: {}, nova: { virtType: 'fake' } };
@@ -57,8 +59,7 @@ async function setUp(more: object = {}) {
     for (const policy of list(BackendTLSPolicy))
       await setStatus(BackendTLSPolicy, policy, { ancestors: [{ conditions: [accepted] }] });
   }
-  const isCurrent = () =>
-    (cr()?.['status'] as { observedGeneration: number }).observedGeneration === cr()?.metadata.generation;
+  const isCurrent = () => storedStatus(cr()!)?.observedGeneration === cr()?.metadata.generation;
 
   return {
     cloud,
@@ -69,12 +70,7 @@ async function setUp(more: object = {}) {
     uids: () => objects().map(({ metadata }) => metadata.uid),
     condition: () => conditionOf(cr(), 'PublicEndpointsOpen'),
     /** The URL with which the catalog Job of Glance last succeeded. */
-    catalogUrl: () =>
-      (
-        cloud.cr('Glance', 'c-glance')?.['status'] as {
-          machine: { record: { jobs: Record<string, { public?: string }> } };
-        }
-      ).machine.record.jobs['endpoint-create']?.public,
+    catalogUrl: () => storedLedger(cloud.cr('Glance', 'c-glance')!)?.jobs['endpoint-create']?.['public'],
     /** Changes the spec, and runs the operator until it is idle. The controllers do not react. */
     async change(desired: object | undefined): Promise<void> {
       await cloud.apply(controlPlane, 'c', { ...base, ...more, ...(desired && { endpoints: { public: desired } }) });
@@ -191,7 +187,7 @@ describe('a change of exposure', () => {
   it('keeps the routes and their TLS policies until the APIs accept the plaintext connections of an Ingress', async () => {
     const scene = await setUp({ tls: { enabled: true } });
     const { cloud } = scene;
-    const mode = () => (cloud.cr('Glance', 'c-glance')?.['spec'] as { tls: { mode: string } }).tls.mode;
+    const mode = () => securedOf(cloud.cr('Glance', 'c-glance')).tls?.mode;
     await scene.change(gateway('a'));
     await scene.converge();
     expect(mode()).toBe('Required');

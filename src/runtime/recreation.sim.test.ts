@@ -10,6 +10,7 @@ import {
 import { mentioning } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { controllerOf } from '../machines/engine/ownership.ts';
+import { releaseSaid } from '../machines/parts/data/releases.ts';
 
 const controlPlane = 'OpenStackControlPlane';
 const basic = { ovnNetwork: {}, nova: { virtType: 'fake' }, deletionPolicy: 'Delete' };
@@ -107,7 +108,7 @@ describe('a deleted child of a control plane with deletionPolicy Delete', () => 
 
   it('is not upgraded by being recreated', async () => {
     const { cloud } = await start({ ...basic, release: '2025.1' });
-    const releaseOf = (kind: string) => (cloud.cr(kind, nameOf(kind))?.['spec'] as { release?: string }).release;
+    const releaseOf = (kind: string) => releaseSaid(cloud.cr(kind, nameOf(kind)));
     await cloud.apply(controlPlane, 'c', { ...basic, release: '2026.1' });
     await until(cloud, () => releaseOf('Nova') === '2026.1' && isReady(cloud.cr(controlPlane, 'c')));
     await cloud.apply(controlPlane, 'c', basic);

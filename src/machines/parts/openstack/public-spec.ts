@@ -28,7 +28,7 @@ const issuerAnnotations = ['cert-manager.io/cluster-issuer', 'cert-manager.io/is
 const ingress = z
   .strictObject({
     className: objectName('an IngressClass', 253).optional().describe('Its class. Default: that of the cluster.'),
-    annotations: annotations.describe('What its controller is told, such as no limit for the size of an image.'),
+    annotations: annotations.describe('Annotations for each Ingress, such as one that removes the upload size limit.'),
     secretName: objectName('a Secret', 253)
       .optional()
       .describe('Secret with the certificate of all hosts. Default: one for each API, such as cloud-keystone-tls.'),
