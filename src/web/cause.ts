@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { needs } from '../machines/engine/status/remedies.ts';
+import { needs } from '../machines/engine/status/needs.ts';
 import { sentenceOf, type Summary } from './instances.ts';
 import { keyFor } from './keys.ts';
 import { standings } from './standing.ts';

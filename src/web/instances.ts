@@ -3,7 +3,7 @@ import type { KubeObject } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { Kind } from '../machines/engine/kind.ts';
 import { controllerOf } from '../machines/engine/ownership.ts';
-import { needs, type Needs } from '../machines/engine/status/remedies.ts';
+import { needs, type Needs } from '../machines/engine/status/needs.ts';
 import { storedStatus } from '../machines/engine/status/stored.ts';
 import { lastChange } from './past/changes.ts';
 import { keyFor } from './keys.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../test/support/messages.ts';
 import type { Kind } from '../../machines/engine/kind.ts';
 import type { Outage } from '../../machines/engine/status/outages.ts';
-import type { Needs } from '../../machines/engine/status/remedies.ts';
+import type { Needs } from '../../machines/engine/status/needs.ts';
 import type { Passage, Status } from '../../machines/engine/status/stored.ts';
 import { kinds } from '../../machines/index.ts';
 import { newsIn } from './news.ts';

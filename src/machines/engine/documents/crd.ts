@@ -3,7 +3,7 @@ import type { KubeObject } from '../../../kube/object.ts';
 import { nameRuleFor } from '../../parts/spec.ts';
 import { OF_ANOTHER, type Column, type Kind, type Rule } from '../kind.ts';
 import { GROUP, VERSION } from '../resource.ts';
-import { needs } from '../status/remedies.ts';
+import { needs } from '../status/needs.ts';
 
 type Schema = Record<string, unknown>;
 

@@ -1,7 +1,3 @@
-/** Who has to act before a resource goes on. */
-export const needs = ['Time', 'Dependency', 'Retry', 'Person'] as const;
-export type Needs = (typeof needs)[number];
-
 /** What to do about a reason. */
 export interface Remedy {
   /** Only a person can mend it, whatever else the status says. */
@@ -387,20 +383,3 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   Network: server,
   TooManyRequests: server,
 };
-
-/** Another resource has to move first: one that it uses, one that uses it, or one that it is made of. */
-const ofOthers = new Set(['DependencyNotReady', 'StillReferenced', 'NotReady']);
-
-/** Who has to act, by what decides. */
-export function needsOf({ reason, stalled, troubled }: Decisive): Needs {
-  if (reason === 'StillReferenced' && stalled === true) return 'Person';
-  if (ofOthers.has(reason)) return 'Dependency';
-  if (stalled === true || remedies[reason]?.isForPeople === true) return 'Person';
-  return troubled === true ? 'Retry' : 'Time';
-}
-
-interface Decisive {
-  readonly reason: string;
-  readonly stalled?: boolean;
-  readonly troubled?: boolean;
-}

@@ -5,7 +5,7 @@ import type { Decision } from '../machine/decide.ts';
 import type { StepFact } from '../machine/facts.ts';
 import type { View } from '../observe.ts';
 import { notedAt, outagesAfter, type Moment } from './outages.ts';
-import { needsOf } from './remedies.ts';
+import { needsOf } from './needs.ts';
 import { short } from './short.ts';
 import { type Cause, type Passage, type Status, storedStatus } from './stored.ts';
 

@@ -3,7 +3,7 @@ import { readLedger, type Ledger } from '../ledger.ts';
 import type { Position } from '../machine/decide.ts';
 import type { Attempts } from '../scope.ts';
 import type { Outage } from './outages.ts';
-import type { Needs } from './remedies.ts';
+import type { Needs } from './needs.ts';
 
 /** `status.machine`: what the machine needs to go on from here, and what it went through. */
 export interface MachineStatus extends Position {
