@@ -16,21 +16,21 @@ export function act(due: Due, hands: Hands): Promise<EffectResult> {
     case 'create':
       return create(due, hands);
     case 'apply':
-      return apply(due, hands).then(done);
+      return apply(due, hands).then(toDone);
     case 'generate':
       return generate(due, hands);
     case 'reclaim':
-      return reclaim(due, hands).then(done);
+      return reclaim(due, hands).then(toDone);
     case 'rotate':
       return rotate(due, hands);
     case 'delete':
       return remove(due, hands);
     case 'patch':
-      return patch(due, hands).then(done);
+      return patch(due, hands).then(toDone);
   }
 }
 
-const done = (): EffectResult => 'done';
+const toDone = (): EffectResult => 'done';
 
 async function patch(due: Extract<Due, { verb: 'patch' }>, { client, remember, signal }: Hands): Promise<void> {
   remember(due.type, await client.mergePatch(due.type, due.ref, due.patch, { signal }));

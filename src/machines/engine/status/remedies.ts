@@ -262,7 +262,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   },
   SecretLost: {
     about:
-      'A key or password that opens existing data is gone: restore the Secret from a backup. Without one, it may be made by hand, with the keys that the sentence names, and adopted: a password with any value, which is set once more; a credential key (Fernet) as `openssl rand -base64 32 | tr -- +/ -_` prints it. What was encrypted with a key of Barbican, or a credential key of Keystone, is lost with it.',
+      'A Secret with a key or password for existing data was deleted. Restore it from a backup. Without a backup, create the Secret with the keys that the message lists, and adopt it. A password can have any value, because the operator sets it again. To generate a Keystone credential key, run `openssl rand -base64 32 | tr -- +/ -_`. Data that was encrypted with a lost Barbican key or Keystone credential key cannot be recovered.',
     commands: ['kubectl -n $NS get secrets', 'kubectl openstack adopt -n $NS $RESOURCE'],
   },
   KeyReplaced: {
