@@ -68,6 +68,17 @@ it.each(selectedRefusals)('$kind › refuses $what, in the words of the sandbox'
   expect(said).toEqual(await outcomeOf(() => ofSandbox(object)));
 });
 
+it.each([
+  { kind: 'Nova', path: 'spec', spec: { virtType: 'xen', cellName: 'Cell_1', image: 'my image', replicas: -1 } },
+  { kind: 'OpenStackControlPlane', path: 'spec.nova', spec: { virtType: 'xen', cellName: 'Cell_1', replicas: -1 } },
+])('$kind › reports the other invalid fields together with an invalid enum value', async ({ kind, path, spec }) => {
+  const object = resourceOf({ kind, spec: path === 'spec' ? spec : { nova: spec } }, { namespace });
+  const outcome = await outcomeOf(() => client.create(kindOf(object).type, object, { dryRun: true }));
+  const fields = Object.keys(spec).map((name) => `${path}.${name}`);
+  expect(outcome.faults.map(({ field }) => field)).toEqual(expect.arrayContaining(fields));
+  expect(outcome).toEqual(await outcomeOf(() => ofSandbox(object)));
+});
+
 it.each(refusedChanges)('$kind › refuses $what, in the words of the sandbox', async ({ patch, ...row }) => {
   const { old, change } = await changed(row, patch);
   const said = await outcomeOf(change);

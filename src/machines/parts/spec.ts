@@ -8,7 +8,8 @@ import { releases, standardRelease } from './data/releases.ts';
 /** Fields that several kinds share. Every leaf is bounded; every bound has a reason a person can guess. */
 
 /**
- * A text of one form. The API server only quotes a pattern, so a rule beside it says what to write instead.
+ * A string that matches a regular expression. The CRD checks it twice: the CEL rule provides a helpful message, and the
+ * `pattern` reports the field even if the API server skips all CEL rules, as it does after an invalid enum value.
  * The form may hold no single quote: it stands between such in the rule.
  */
 export function text(most: number, form: RegExp, instead: string) {

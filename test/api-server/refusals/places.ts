@@ -78,7 +78,7 @@ function walk(schema: Schema, path: string): Place[] {
 
 const NOTHING = { isGiven: false, rules: [] };
 
-/** A pattern only quotes itself; the rule beside it is among the rules. */
+/** Omits patterns, because each of them has an equivalent CEL rule. */
 function complaintsIn(schema: Schema): string[] {
   const { type, minimum, maximum, maxLength, maxItems, maxProperties } = schema;
   const all: readonly (readonly [unknown, string])[] = [

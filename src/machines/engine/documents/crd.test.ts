@@ -44,11 +44,12 @@ function* leaves(schema: Schema, path: string): Generator<[string, Schema]> {
   if (typeof schema.additionalProperties === 'object') yield* leaves(schema.additionalProperties, `${path}.*`);
 }
 
-/** They stand in rules, which say what to write instead; the API server only quotes one of the schema. */
+/** Returns the regular expression of a field, and checks that a `pattern` only repeats the CEL rule. */
 function patternsIn(schema: Schema): string[] {
-  expect(schema.pattern).toBeUndefined();
   const rules = schema['x-kubernetes-validations'] ?? [];
-  return rules.flatMap(({ rule }) => /^self\.matches\(r'(.+)'\)$/s.exec(rule)?.[1] ?? []);
+  const patterns = rules.flatMap(({ rule }) => /^self\.matches\(r'(.+)'\)$/s.exec(rule)?.[1] ?? []);
+  expect([undefined, ...patterns]).toContain(schema.pattern);
+  return patterns;
 }
 
 function isBounded(schema: Schema): boolean {

@@ -124,8 +124,6 @@ function structural(union: Schema, path: string, bounded: boolean): Schema {
   if (typeof out['pattern'] === 'string' && /\(\?[=!<]/.test(out['pattern'])) {
     throw new Error(`${path}: the pattern has a look-around, which RE2 does not know`);
   }
-  // A rule that has it too says what to write; the API server would quote the pattern besides.
-  if (isInRule(out)) delete out['pattern'];
   // What may also be a number is bounded as a text, and by rules.
   switch (out['x-kubernetes-int-or-string'] === true ? 'string' : out['type']) {
     case 'object': {
@@ -135,7 +133,7 @@ function structural(union: Schema, path: string, bounded: boolean): Schema {
         out['properties'] = Object.fromEntries(
           Object.entries(properties as Record<string, Schema>).map(([name, value]) => {
             const inner = structural(value, `${path}.${name}`, bounded);
-            return [name, isOfAnother ? { ...inner, ...terse(inner) } : inner];
+            return [name, isOfAnother ? { ...descriptionOf(inner), ...terse(inner) } : inner];
           }),
         );
         if (Array.isArray(required) && required.length > 0) out['required'] = required;
@@ -166,8 +164,17 @@ function structural(union: Schema, path: string, bounded: boolean): Schema {
   return out;
 }
 
-/** Without descriptions: `kubectl apply` keeps a whole definition in an annotation, and that of a whole cloud would not fit. */
+/** Longest `pattern` that a section of the control plane repeats. The equivalent CEL rule still enforces a longer one. */
+const MAX_SECTION_PATTERN_LENGTH = 48;
+
+function descriptionOf({ description }: Schema): Schema {
+  return description === undefined ? {} : { description };
+}
+
+/** Omits descriptions and long patterns, because `kubectl apply` stores the whole CRD in an annotation of limited size. */
 function terse({ description: _, ...schema }: Schema): Schema {
+  if (typeof schema['pattern'] === 'string' && schema['pattern'].length > MAX_SECTION_PATTERN_LENGTH)
+    delete schema['pattern'];
   const inside = ['items', 'additionalProperties'].filter((name) => typeof schema[name] === 'object');
   const parts = Object.entries((schema['properties'] ?? {}) as Record<string, Schema>);
   return {
@@ -175,10 +182,6 @@ function terse({ description: _, ...schema }: Schema): Schema {
     ...Object.fromEntries(inside.map((name) => [name, terse(schema[name] as Schema)])),
     ...(parts.length === 0 ? {} : { properties: Object.fromEntries(parts.map(([name, part]) => [name, terse(part)])) }),
   };
-}
-
-function isInRule({ pattern, 'x-kubernetes-validations': rules = [] }: Schema): boolean {
-  return (rules as readonly Rule[]).some(({ rule }) => rule === `self.matches(r'${String(pattern)}')`);
 }
 
 /** The one union that a CRD can have: of a whole number and a text. */
