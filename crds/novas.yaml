@@ -83,6 +83,7 @@ spec:
                   description: "Container image, of those that may run. Default: that of its release below --image-prefix."
                   type: string
                   maxLength: 255
+                  pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                       message: write an image as [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
@@ -147,6 +148,7 @@ spec:
                   additionalProperties:
                     type: string
                     maxLength: 63
+                    pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                     x-kubernetes-validations:
                       - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                         message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -167,6 +169,7 @@ spec:
                       key:
                         type: string
                         maxLength: 253
+                        pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                             message: write the key of a label, such as disk or example.com/disk
@@ -178,6 +181,7 @@ spec:
                       value:
                         type: string
                         maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                             message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -195,6 +199,7 @@ spec:
                   description: PriorityClass of these Pods, but for those on the network of nodes.
                   type: string
                   maxLength: 63
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                       message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
@@ -202,6 +207,7 @@ spec:
                   description: "Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too."
                   type: string
                   maxLength: 253
+                  pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                       message: write the key of a label, such as disk or example.com/disk
@@ -210,6 +216,7 @@ spec:
                   description: Name of the MariaDB in this namespace.
                   type: string
                   maxLength: 32
+                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: "write the name of a MariaDB in this namespace: a letter, then a-z, 0-9 and -, such as mariadb"
@@ -218,6 +225,7 @@ spec:
                   description: Name of the Memcached in this namespace.
                   type: string
                   maxLength: 32
+                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: "write the name of a Memcached in this namespace: a letter, then a-z, 0-9 and -, such as memcached"
@@ -226,6 +234,7 @@ spec:
                   description: Name of the Keystone in this namespace.
                   type: string
                   maxLength: 32
+                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: "write the name of a Keystone in this namespace: a letter, then a-z, 0-9 and -, such as keystone"
@@ -233,6 +242,7 @@ spec:
                   description: "Where users reach the API from outside of the cluster, by a proxy of yours: it stands in the catalog. Default: where services reach it."
                   type: string
                   maxLength: 255
+                  pattern: ^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$')
                       message: write a URL without the version and without / at its end, such as https://glance.cloud.example.org
@@ -250,6 +260,7 @@ spec:
                         name:
                           type: string
                           maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: "write the name of an issuer: a-z, 0-9, - and ., such as my-own"
@@ -259,6 +270,7 @@ spec:
                           description: Its kind.
                           type: string
                           maxLength: 63
+                          pattern: ^[A-Z][A-Za-z0-9]*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[A-Z][A-Za-z0-9]*$')
                               message: write a kind, such as Issuer or ClusterIssuer
@@ -267,6 +279,7 @@ spec:
                           description: The group of that kind.
                           type: string
                           maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: "write the name of an API group: a-z, 0-9, - and ., such as my-own"
@@ -276,6 +289,7 @@ spec:
                       description: "A Secret with an authority that signs the certificates (`tls.crt`, `tls.key`). With issuerRef: with the authority of an issuer that does not tell it (`ca.crt`)."
                       type: string
                       maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a Secret in this namespace: a-z, 0-9, - and ., such as my-own"
@@ -283,6 +297,7 @@ spec:
                       description: "Authorities that it trusts, as all do who call it. A new certificate by any other waits. Default: it trusts who has signed its own, and takes any."
                       type: string
                       maxLength: 32768
+                      pattern: ^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
                           message: write certificates in PEM, each with the end of its last line, and no key
@@ -290,6 +305,7 @@ spec:
                       description: Authorities that it trusts besides, while others may not yet.
                       type: string
                       maxLength: 32768
+                      pattern: ^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
                           message: write certificates in PEM, each with the end of its last line, and no key
@@ -312,6 +328,7 @@ spec:
                       items:
                         type: string
                         maxLength: 43
+                        pattern: ^[0-9a-f.:]+\/[0-9]{1,3}$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: write a range of addresses, such as 10.0.0.0/24
@@ -333,6 +350,7 @@ spec:
                       description: "A Secret of yours with the password of the database user under the key `password`. Default: one is made."
                       type: string
                       maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a Secret in this namespace: a-z, 0-9, - and ., such as my-own"
@@ -348,6 +366,7 @@ spec:
                   description: Name of the RabbitMQ in this namespace.
                   type: string
                   maxLength: 32
+                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: "write the name of a RabbitMQ in this namespace: a letter, then a-z, 0-9 and -, such as rabbitmq"
@@ -360,6 +379,7 @@ spec:
                       description: Name of a Secret whose key `transport_url` holds the URL of an external broker (rabbit://user:password@host:5672/vhost). Every host needs a user, a password and a port. IPv6 addresses are not supported. Overrides rabbitmqRef.
                       type: string
                       maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a Secret in this namespace: a-z, 0-9, - and ., such as my-own"
@@ -368,6 +388,7 @@ spec:
                   description: Name of the Placement in this namespace.
                   type: string
                   maxLength: 32
+                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: "write the name of a Placement in this namespace: a letter, then a-z, 0-9 and -, such as placement"
@@ -376,6 +397,7 @@ spec:
                   description: Name of the Glance in this namespace.
                   type: string
                   maxLength: 32
+                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: "write the name of a Glance in this namespace: a letter, then a-z, 0-9 and -, such as glance"
@@ -384,6 +406,7 @@ spec:
                   description: Name of the Neutron in this namespace.
                   type: string
                   maxLength: 32
+                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: "write the name of a Neutron in this namespace: a letter, then a-z, 0-9 and -, such as neutron"
@@ -400,6 +423,7 @@ spec:
                   description: Name of the cell; it cannot be changed.
                   type: string
                   maxLength: 32
+                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: "write the name of a cell: a letter, then a-z, 0-9 and -, such as cell1"
@@ -430,6 +454,7 @@ spec:
                   description: "Where browsers reach the Service -novncproxy, by a proxy of yours. Default: servers have no console by VNC."
                   type: string
                   maxLength: 255
+                  pattern: ^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$')
                       message: write a URL without the version and without / at its end, such as https://glance.cloud.example.org
@@ -475,6 +500,7 @@ spec:
                       section:
                         type: string
                         maxLength: 64
+                        pattern: ^[A-Za-z][\w.:-]*$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                             message: "write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT"
@@ -482,6 +508,7 @@ spec:
                       key:
                         type: string
                         maxLength: 64
+                        pattern: ^[A-Za-z][\w.]*$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[A-Za-z][\w.]*$')
                             message: "write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file"
@@ -490,6 +517,7 @@ spec:
                         description: Its value, on one line.
                         type: string
                         maxLength: 1024
+                        pattern: ^[^\r\n\x00]*$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[^\r\n\x00]*$')
                             message: write the value on one line
@@ -500,6 +528,7 @@ spec:
                         items:
                           type: string
                           maxLength: 1024
+                          pattern: ^[^\r\n\x00]*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[^\r\n\x00]*$')
                               message: write the value on one line

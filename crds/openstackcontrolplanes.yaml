@@ -84,6 +84,7 @@ spec:
                   description: Region of the catalog entries.
                   type: string
                   maxLength: 64
+                  pattern: ^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$')
                       message: "write a region: letters, digits, _, . and - that begins and ends with a letter or digit, such as RegionOne"
@@ -149,6 +150,7 @@ spec:
                           items:
                             type: string
                             maxLength: 190
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                 message: "write a name of the DNS: a-z, 0-9, - and ., such as cloud.example.org"
@@ -163,6 +165,7 @@ spec:
                             items:
                               type: string
                               maxLength: 190
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: "write a name of the DNS: a-z, 0-9, - and ., such as cloud.example.org"
@@ -187,6 +190,7 @@ spec:
                             name:
                               type: string
                               maxLength: 63
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: "write the name of a Gateway: a-z, 0-9, - and ., such as my-own"
@@ -195,6 +199,7 @@ spec:
                               description: "Its namespace. Default: that of the cloud."
                               type: string
                               maxLength: 63
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: "write the name of a namespace: a-z, 0-9, - and ., such as my-own"
@@ -202,6 +207,7 @@ spec:
                               description: "One of its listeners. Default: all that fit."
                               type: string
                               maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: "write the name of a listener: a-z, 0-9, - and ., such as my-own"
@@ -221,6 +227,7 @@ spec:
                               description: "Its class. Default: that of the cluster."
                               type: string
                               maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: "write the name of an IngressClass: a-z, 0-9, - and ., such as my-own"
@@ -238,6 +245,7 @@ spec:
                               description: "Secret with the certificate of all hosts. Default: one for each API, such as cloud-keystone-tls."
                               type: string
                               maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: "write the name of a Secret: a-z, 0-9, - and ., such as my-own"
@@ -284,6 +292,7 @@ spec:
                               description: Who gives addresses, where there are several.
                               type: string
                               maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: "write the name of a class: a-z, 0-9, - and ., such as my-own"
@@ -305,6 +314,7 @@ spec:
                         name:
                           type: string
                           maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: "write the name of an issuer: a-z, 0-9, - and ., such as my-own"
@@ -314,6 +324,7 @@ spec:
                           description: Its kind.
                           type: string
                           maxLength: 63
+                          pattern: ^[A-Z][A-Za-z0-9]*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[A-Z][A-Za-z0-9]*$')
                               message: write a kind, such as Issuer or ClusterIssuer
@@ -322,6 +333,7 @@ spec:
                           description: The group of that kind.
                           type: string
                           maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: "write the name of an API group: a-z, 0-9, - and ., such as my-own"
@@ -331,6 +343,7 @@ spec:
                       description: "A Secret with an authority that signs the certificates (`tls.crt`, `tls.key`). With issuerRef: with the authority of an issuer that does not tell it (`ca.crt`)."
                       type: string
                       maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a Secret in this namespace: a-z, 0-9, - and ., such as my-own"
@@ -345,6 +358,7 @@ spec:
                       items:
                         type: string
                         maxLength: 43
+                        pattern: ^[0-9a-f.:]+\/[0-9]{1,3}$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: write a range of addresses, such as 10.0.0.0/24
@@ -388,12 +402,12 @@ spec:
                         - "2026.1"
                         - "2026.2"
                     resources:
+                      description: CPU and memory of each container.
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.cpu must be at most limits.cpu: lower the request or raise the limit"
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.memory must be at most limits.memory: lower the request or raise the limit"
-                      description: CPU and memory of each container.
                       type: object
                       properties:
                         requests:
@@ -427,15 +441,16 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                     nodeSelector:
+                      description: Labels that a node must have to run these Pods.
                       maxProperties: 16
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: write the key of a label, such as disk or example.com/disk
-                      description: Labels that a node must have to run these Pods.
                       type: object
                       additionalProperties:
                         type: string
                         maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                             message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -467,6 +482,7 @@ spec:
                           value:
                             type: string
                             maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                                 message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -513,8 +529,8 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: "write the name of a StorageClass: a-z, 0-9, - and ., such as my-own"
                     galeraEnabled:
-                      default: false
                       description: "A Galera cluster: of 3 members any one may be lost. It stays one; one member is `replicas: 1`."
+                      default: false
                       type: boolean
                     spread:
                       description: Whether members must be on different nodes (Required, the default), or may share one where there are too few.
@@ -523,8 +539,8 @@ spec:
                         - Required
                         - Preferred
                     backupMaxAgeHours:
-                      default: 48
                       description: Age of the latest recorded backup, in hours, at which the BackedUp condition becomes False.
+                      default: 48
                       type: integer
                       minimum: 1
                       maximum: 8760
@@ -570,12 +586,12 @@ spec:
                         - "2026.1"
                         - "2026.2"
                     resources:
+                      description: CPU and memory of each container.
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.cpu must be at most limits.cpu: lower the request or raise the limit"
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.memory must be at most limits.memory: lower the request or raise the limit"
-                      description: CPU and memory of each container.
                       type: object
                       properties:
                         requests:
@@ -609,15 +625,16 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                     nodeSelector:
+                      description: Labels that a node must have to run these Pods.
                       maxProperties: 16
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: write the key of a label, such as disk or example.com/disk
-                      description: Labels that a node must have to run these Pods.
                       type: object
                       additionalProperties:
                         type: string
                         maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                             message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -649,6 +666,7 @@ spec:
                           value:
                             type: string
                             maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                                 message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -695,8 +713,8 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: "write the name of a StorageClass: a-z, 0-9, - and ., such as my-own"
                     clusterEnabled:
-                      default: false
                       description: "A cluster of brokers: of 3 any one may be lost. It stays one; one broker is `replicas: 1`."
+                      default: false
                       type: boolean
                     spread:
                       description: Whether members must be on different nodes (Required, the default), or may share one where there are too few.
@@ -741,12 +759,12 @@ spec:
                         - "2026.1"
                         - "2026.2"
                     resources:
+                      description: CPU and memory of each container.
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.cpu must be at most limits.cpu: lower the request or raise the limit"
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.memory must be at most limits.memory: lower the request or raise the limit"
-                      description: CPU and memory of each container.
                       type: object
                       properties:
                         requests:
@@ -780,15 +798,16 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                     nodeSelector:
+                      description: Labels that a node must have to run these Pods.
                       maxProperties: 16
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: write the key of a label, such as disk or example.com/disk
-                      description: Labels that a node must have to run these Pods.
                       type: object
                       additionalProperties:
                         type: string
                         maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                             message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -820,6 +839,7 @@ spec:
                           value:
                             type: string
                             maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                                 message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -888,12 +908,12 @@ spec:
                         - "2026.1"
                         - "2026.2"
                     resources:
+                      description: CPU and memory of each container.
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.cpu must be at most limits.cpu: lower the request or raise the limit"
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.memory must be at most limits.memory: lower the request or raise the limit"
-                      description: CPU and memory of each container.
                       type: object
                       properties:
                         requests:
@@ -927,15 +947,16 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                     nodeSelector:
+                      description: Labels that a node must have to run these Pods.
                       maxProperties: 16
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: write the key of a label, such as disk or example.com/disk
-                      description: Labels that a node must have to run these Pods.
                       type: object
                       additionalProperties:
                         type: string
                         maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                             message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -967,6 +988,7 @@ spec:
                           value:
                             type: string
                             maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                                 message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -1005,8 +1027,8 @@ spec:
                       minimum: 0
                       maximum: 5
                     northdReplicas:
-                      default: 1
                       description: How many northd; one of them works, the others stand by.
+                      default: 1
                       type: integer
                       minimum: 0
                       maximum: 9
@@ -1029,8 +1051,8 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: "write the name of a StorageClass: a-z, 0-9, - and ., such as my-own"
                     enableRaftClustering:
-                      default: false
                       description: "Databases that are clusters: of 3 members any one may be lost. They stay so; one member is a count of 1."
+                      default: false
                       type: boolean
                     spread:
                       description: Whether members must be on different nodes (Required, the default), or may share one where there are too few.
@@ -1049,20 +1071,21 @@ spec:
                           maxLength: 4
                           x-kubernetes-int-or-string: true
                     openVSwitchUpdateStrategy:
-                      default: RollingUpdate
                       description: Update strategy of the Open vSwitch Pods. A restart interrupts the network traffic of the instances on the node. With OnDelete, a Pod is updated only when you delete it. Defaults to RollingUpdate.
+                      default: RollingUpdate
                       type: string
                       enum:
                         - RollingUpdate
                         - OnDelete
                     sharedWithCNI:
-                      default: false
                       description: The OVN of the cluster’s own network. Not in this version.
+                      default: false
                       type: boolean
                     externalNorthboundDB:
                       description: A northbound database that is run by somebody else. Not in this version.
                       type: string
                       maxLength: 255
+                      pattern: ^(tcp|ssl):[A-Za-z0-9.:-]+$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^(tcp|ssl):[A-Za-z0-9.:-]+$')
                           message: write a northbound database as tcp:HOST:PORT, such as tcp:ovn.example.com:6641
@@ -1104,12 +1127,12 @@ spec:
                         - "2026.1"
                         - "2026.2"
                     resources:
+                      description: CPU and memory of each container.
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.cpu must be at most limits.cpu: lower the request or raise the limit"
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.memory must be at most limits.memory: lower the request or raise the limit"
-                      description: CPU and memory of each container.
                       type: object
                       properties:
                         requests:
@@ -1143,15 +1166,16 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                     nodeSelector:
+                      description: Labels that a node must have to run these Pods.
                       maxProperties: 16
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: write the key of a label, such as disk or example.com/disk
-                      description: Labels that a node must have to run these Pods.
                       type: object
                       additionalProperties:
                         type: string
                         maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                             message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -1183,6 +1207,7 @@ spec:
                           value:
                             type: string
                             maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                                 message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -1229,14 +1254,14 @@ spec:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a Secret in this namespace: a-z, 0-9, - and ., such as my-own"
                     fernetKeyRotationInterval:
-                      default: 24
                       description: Hours between two rotations of the token keys.
+                      default: 24
                       type: integer
                       minimum: 1
                       maximum: 8760
                     extraConfig:
-                      default: []
                       description: Options set over those that the operator renders. Refused are credentials, what lets anybody in or has code run, and what is the operator’s to set.
+                      default: []
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -1275,18 +1300,21 @@ spec:
                           section:
                             type: string
                             maxLength: 64
+                            pattern: ^[A-Za-z][\w.:-]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: "write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT"
                           key:
                             type: string
                             maxLength: 64
+                            pattern: ^[A-Za-z][\w.]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: "write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file"
                           value:
                             type: string
                             maxLength: 1024
+                            pattern: ^[^\r\n\x00]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[^\r\n\x00]*$')
                                 message: write the value on one line
@@ -1296,6 +1324,7 @@ spec:
                             items:
                               type: string
                               maxLength: 1024
+                              pattern: ^[^\r\n\x00]*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[^\r\n\x00]*$')
                                   message: write the value on one line
@@ -1348,12 +1377,12 @@ spec:
                         - "2026.1"
                         - "2026.2"
                     resources:
+                      description: CPU and memory of each container.
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.cpu must be at most limits.cpu: lower the request or raise the limit"
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.memory must be at most limits.memory: lower the request or raise the limit"
-                      description: CPU and memory of each container.
                       type: object
                       properties:
                         requests:
@@ -1387,15 +1416,16 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                     nodeSelector:
+                      description: Labels that a node must have to run these Pods.
                       maxProperties: 16
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: write the key of a label, such as disk or example.com/disk
-                      description: Labels that a node must have to run these Pods.
                       type: object
                       additionalProperties:
                         type: string
                         maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                             message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -1427,6 +1457,7 @@ spec:
                           value:
                             type: string
                             maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                                 message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -1490,8 +1521,8 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: "write the name of a StorageClass: a-z, 0-9, - and ., such as my-own"
                     extraConfig:
-                      default: []
                       description: Options set over those that the operator renders. Refused are credentials, what lets anybody in or has code run, and what is the operator’s to set.
+                      default: []
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -1528,18 +1559,21 @@ spec:
                           section:
                             type: string
                             maxLength: 64
+                            pattern: ^[A-Za-z][\w.:-]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: "write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT"
                           key:
                             type: string
                             maxLength: 64
+                            pattern: ^[A-Za-z][\w.]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: "write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file"
                           value:
                             type: string
                             maxLength: 1024
+                            pattern: ^[^\r\n\x00]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[^\r\n\x00]*$')
                                 message: write the value on one line
@@ -1549,6 +1583,7 @@ spec:
                             items:
                               type: string
                               maxLength: 1024
+                              pattern: ^[^\r\n\x00]*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[^\r\n\x00]*$')
                                   message: write the value on one line
@@ -1587,12 +1622,12 @@ spec:
                         - "2026.1"
                         - "2026.2"
                     resources:
+                      description: CPU and memory of each container.
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.cpu must be at most limits.cpu: lower the request or raise the limit"
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.memory must be at most limits.memory: lower the request or raise the limit"
-                      description: CPU and memory of each container.
                       type: object
                       properties:
                         requests:
@@ -1626,15 +1661,16 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                     nodeSelector:
+                      description: Labels that a node must have to run these Pods.
                       maxProperties: 16
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: write the key of a label, such as disk or example.com/disk
-                      description: Labels that a node must have to run these Pods.
                       type: object
                       additionalProperties:
                         type: string
                         maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                             message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -1666,6 +1702,7 @@ spec:
                           value:
                             type: string
                             maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                                 message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -1711,8 +1748,8 @@ spec:
                         - Retain
                         - Delete
                     extraConfig:
-                      default: []
                       description: Options set over those that the operator renders. Refused are credentials, what lets anybody in or has code run, and what is the operator’s to set.
+                      default: []
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -1749,18 +1786,21 @@ spec:
                           section:
                             type: string
                             maxLength: 64
+                            pattern: ^[A-Za-z][\w.:-]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: "write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT"
                           key:
                             type: string
                             maxLength: 64
+                            pattern: ^[A-Za-z][\w.]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: "write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file"
                           value:
                             type: string
                             maxLength: 1024
+                            pattern: ^[^\r\n\x00]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[^\r\n\x00]*$')
                                 message: write the value on one line
@@ -1770,6 +1810,7 @@ spec:
                             items:
                               type: string
                               maxLength: 1024
+                              pattern: ^[^\r\n\x00]*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[^\r\n\x00]*$')
                                   message: write the value on one line
@@ -1815,12 +1856,12 @@ spec:
                         - "2026.1"
                         - "2026.2"
                     resources:
+                      description: CPU and memory of each container.
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.cpu must be at most limits.cpu: lower the request or raise the limit"
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.memory must be at most limits.memory: lower the request or raise the limit"
-                      description: CPU and memory of each container.
                       type: object
                       properties:
                         requests:
@@ -1854,15 +1895,16 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                     nodeSelector:
+                      description: Labels that a node must have to run these Pods.
                       maxProperties: 16
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: write the key of a label, such as disk or example.com/disk
-                      description: Labels that a node must have to run these Pods.
                       type: object
                       additionalProperties:
                         type: string
                         maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                             message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -1894,6 +1936,7 @@ spec:
                           value:
                             type: string
                             maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                                 message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -1950,18 +1993,19 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: "write the name of a Secret in this namespace: a-z, 0-9, - and ., such as my-own"
                     externalBridge:
-                      default: br-ex
                       description: Bridge on the nodes that leads to the physical network physnet1.
+                      default: br-ex
                       type: string
                       maxLength: 15
+                      pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                           message: "write the name of a bridge: a letter, then a-z, 0-9 and -, at most 15, such as br-ex"
                         - rule: "!self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$') || self.matches('^br-') && !self.matches('^br-(int|tun|[0-9a-f]{12})$')"
                           message: "a node may have a network of this name itself, and would lose it: write one that begins with br-, such as br-ex, and is not br-int, br-tun or br- with 12 hexadecimal digits"
                     tunnelType:
-                      default: geneve
                       description: How traffic goes from node to node. This version knows geneve.
+                      default: geneve
                       type: string
                       enum:
                         - geneve
@@ -1978,8 +2022,8 @@ spec:
                           maxLength: 4
                           x-kubernetes-int-or-string: true
                     extraConfig:
-                      default: []
                       description: Options set over those that the operator renders. Refused are credentials, what lets anybody in or has code run, and what is the operator’s to set.
+                      default: []
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -2019,18 +2063,21 @@ spec:
                           section:
                             type: string
                             maxLength: 64
+                            pattern: ^[A-Za-z][\w.:-]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: "write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT"
                           key:
                             type: string
                             maxLength: 64
+                            pattern: ^[A-Za-z][\w.]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: "write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file"
                           value:
                             type: string
                             maxLength: 1024
+                            pattern: ^[^\r\n\x00]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[^\r\n\x00]*$')
                                 message: write the value on one line
@@ -2040,6 +2087,7 @@ spec:
                             items:
                               type: string
                               maxLength: 1024
+                              pattern: ^[^\r\n\x00]*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[^\r\n\x00]*$')
                                   message: write the value on one line
@@ -2051,6 +2099,7 @@ spec:
                       description: An OVNNetwork of this namespace that is none of this control plane, instead of the block ovnNetwork.
                       type: string
                       maxLength: 32
+                      pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                           message: "write the name of an OVNNetwork in this namespace: a letter, then a-z, 0-9 and -, such as ovn"
@@ -2098,12 +2147,12 @@ spec:
                         - "2026.1"
                         - "2026.2"
                     resources:
+                      description: CPU and memory of each container.
                       x-kubernetes-validations:
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.cpu must be at most limits.cpu: lower the request or raise the limit"
                         - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
                           message: "requests.memory must be at most limits.memory: lower the request or raise the limit"
-                      description: CPU and memory of each container.
                       type: object
                       properties:
                         requests:
@@ -2137,15 +2186,16 @@ spec:
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                     nodeSelector:
+                      description: Labels that a node must have to run these Pods.
                       maxProperties: 16
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: write the key of a label, such as disk or example.com/disk
-                      description: Labels that a node must have to run these Pods.
                       type: object
                       additionalProperties:
                         type: string
                         maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                             message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -2177,6 +2227,7 @@ spec:
                           value:
                             type: string
                             maxLength: 63
+                            pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                                 message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -2233,18 +2284,19 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: "write the name of a Secret in this namespace: a-z, 0-9, - and ., such as my-own"
                     virtType:
-                      default: kvm
                       description: What servers run on; fake pretends, for trying a cloud out without a hypervisor.
+                      default: kvm
                       type: string
                       enum:
                         - kvm
                         - qemu
                         - fake
                     cellName:
-                      default: cell1
                       description: Name of the cell; it cannot be changed.
+                      default: cell1
                       type: string
                       maxLength: 32
+                      pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                           message: "write the name of a cell: a letter, then a-z, 0-9 and -, such as cell1"
@@ -2264,8 +2316,8 @@ spec:
                           maxLength: 4
                           x-kubernetes-int-or-string: true
                     extraConfig:
-                      default: []
                       description: Options set over those that the operator renders. Refused are credentials, what lets anybody in or has code run, and what is the operator’s to set.
+                      default: []
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -2304,18 +2356,21 @@ spec:
                           section:
                             type: string
                             maxLength: 64
+                            pattern: ^[A-Za-z][\w.:-]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                                 message: "write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT"
                           key:
                             type: string
                             maxLength: 64
+                            pattern: ^[A-Za-z][\w.]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[A-Za-z][\w.]*$')
                                 message: "write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file"
                           value:
                             type: string
                             maxLength: 1024
+                            pattern: ^[^\r\n\x00]*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[^\r\n\x00]*$')
                                 message: write the value on one line
@@ -2325,6 +2380,7 @@ spec:
                             items:
                               type: string
                               maxLength: 1024
+                              pattern: ^[^\r\n\x00]*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[^\r\n\x00]*$')
                                   message: write the value on one line

@@ -69,6 +69,7 @@ spec:
                   description: "Container image, of those that may run. Default: that of its release below --image-prefix."
                   type: string
                   maxLength: 255
+                  pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                       message: write an image as [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
@@ -133,6 +134,7 @@ spec:
                   additionalProperties:
                     type: string
                     maxLength: 63
+                    pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                     x-kubernetes-validations:
                       - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                         message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -153,6 +155,7 @@ spec:
                       key:
                         type: string
                         maxLength: 253
+                        pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                             message: write the key of a label, such as disk or example.com/disk
@@ -164,6 +167,7 @@ spec:
                       value:
                         type: string
                         maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                             message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -181,6 +185,7 @@ spec:
                   description: PriorityClass of these Pods, but for those on the network of nodes.
                   type: string
                   maxLength: 63
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                       message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
@@ -188,6 +193,7 @@ spec:
                   description: "Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too."
                   type: string
                   maxLength: 253
+                  pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                       message: write the key of a label, such as disk or example.com/disk
@@ -226,6 +232,7 @@ spec:
                       description: "Class of the volume; it cannot be changed. Default: the cluster’s default class."
                       type: string
                       maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a StorageClass: a-z, 0-9, - and ., such as my-own"
@@ -265,6 +272,7 @@ spec:
                   description: A northbound database that is run by somebody else. Not in this version.
                   type: string
                   maxLength: 255
+                  pattern: ^(tcp|ssl):[A-Za-z0-9.:-]+$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^(tcp|ssl):[A-Za-z0-9.:-]+$')
                       message: write a northbound database as tcp:HOST:PORT, such as tcp:ovn.example.com:6641
@@ -279,6 +287,7 @@ spec:
                       items:
                         type: string
                         maxLength: 43
+                        pattern: ^[0-9a-f.:]+\/[0-9]{1,3}$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: write a range of addresses, such as 10.0.0.0/24

@@ -79,6 +79,7 @@ spec:
                   description: "Container image, of those that may run. Default: that of its release below --image-prefix."
                   type: string
                   maxLength: 255
+                  pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                       message: write an image as [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
@@ -143,6 +144,7 @@ spec:
                   additionalProperties:
                     type: string
                     maxLength: 63
+                    pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                     x-kubernetes-validations:
                       - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                         message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -163,6 +165,7 @@ spec:
                       key:
                         type: string
                         maxLength: 253
+                        pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                             message: write the key of a label, such as disk or example.com/disk
@@ -174,6 +177,7 @@ spec:
                       value:
                         type: string
                         maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                             message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -191,6 +195,7 @@ spec:
                   description: PriorityClass of these Pods, but for those on the network of nodes.
                   type: string
                   maxLength: 63
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                       message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
@@ -198,6 +203,7 @@ spec:
                   description: "Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too."
                   type: string
                   maxLength: 253
+                  pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                       message: write the key of a label, such as disk or example.com/disk
@@ -206,6 +212,7 @@ spec:
                   description: Name of the MariaDB in this namespace.
                   type: string
                   maxLength: 32
+                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: "write the name of a MariaDB in this namespace: a letter, then a-z, 0-9 and -, such as mariadb"
@@ -214,6 +221,7 @@ spec:
                   description: Name of the Memcached in this namespace.
                   type: string
                   maxLength: 32
+                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: "write the name of a Memcached in this namespace: a letter, then a-z, 0-9 and -, such as memcached"
@@ -222,6 +230,7 @@ spec:
                   description: Name of the Keystone in this namespace.
                   type: string
                   maxLength: 32
+                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: "write the name of a Keystone in this namespace: a letter, then a-z, 0-9 and -, such as keystone"
@@ -229,6 +238,7 @@ spec:
                   description: "Where users reach the API from outside of the cluster, by a proxy of yours: it stands in the catalog. Default: where services reach it."
                   type: string
                   maxLength: 255
+                  pattern: ^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$')
                       message: write a URL without the version and without / at its end, such as https://glance.cloud.example.org
@@ -246,6 +256,7 @@ spec:
                         name:
                           type: string
                           maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: "write the name of an issuer: a-z, 0-9, - and ., such as my-own"
@@ -255,6 +266,7 @@ spec:
                           description: Its kind.
                           type: string
                           maxLength: 63
+                          pattern: ^[A-Z][A-Za-z0-9]*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[A-Z][A-Za-z0-9]*$')
                               message: write a kind, such as Issuer or ClusterIssuer
@@ -263,6 +275,7 @@ spec:
                           description: The group of that kind.
                           type: string
                           maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: "write the name of an API group: a-z, 0-9, - and ., such as my-own"
@@ -272,6 +285,7 @@ spec:
                       description: "A Secret with an authority that signs the certificates (`tls.crt`, `tls.key`). With issuerRef: with the authority of an issuer that does not tell it (`ca.crt`)."
                       type: string
                       maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a Secret in this namespace: a-z, 0-9, - and ., such as my-own"
@@ -279,6 +293,7 @@ spec:
                       description: "Authorities that it trusts, as all do who call it. A new certificate by any other waits. Default: it trusts who has signed its own, and takes any."
                       type: string
                       maxLength: 32768
+                      pattern: ^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
                           message: write certificates in PEM, each with the end of its last line, and no key
@@ -286,6 +301,7 @@ spec:
                       description: Authorities that it trusts besides, while others may not yet.
                       type: string
                       maxLength: 32768
+                      pattern: ^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
                           message: write certificates in PEM, each with the end of its last line, and no key
@@ -308,6 +324,7 @@ spec:
                       items:
                         type: string
                         maxLength: 43
+                        pattern: ^[0-9a-f.:]+\/[0-9]{1,3}$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: write a range of addresses, such as 10.0.0.0/24
@@ -329,6 +346,7 @@ spec:
                       description: "A Secret of yours with the password of the database user under the key `password`. Default: one is made."
                       type: string
                       maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a Secret in this namespace: a-z, 0-9, - and ., such as my-own"
@@ -379,6 +397,7 @@ spec:
                       section:
                         type: string
                         maxLength: 64
+                        pattern: ^[A-Za-z][\w.:-]*$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
                             message: "write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT"
@@ -386,6 +405,7 @@ spec:
                       key:
                         type: string
                         maxLength: 64
+                        pattern: ^[A-Za-z][\w.]*$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[A-Za-z][\w.]*$')
                             message: "write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file"
@@ -394,6 +414,7 @@ spec:
                         description: Its value, on one line.
                         type: string
                         maxLength: 1024
+                        pattern: ^[^\r\n\x00]*$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[^\r\n\x00]*$')
                             message: write the value on one line
@@ -404,6 +425,7 @@ spec:
                         items:
                           type: string
                           maxLength: 1024
+                          pattern: ^[^\r\n\x00]*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[^\r\n\x00]*$')
                               message: write the value on one line

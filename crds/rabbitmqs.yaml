@@ -75,6 +75,7 @@ spec:
                   description: "Container image, of those that may run. Default: that of its release below --image-prefix."
                   type: string
                   maxLength: 255
+                  pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                       message: write an image as [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
@@ -139,6 +140,7 @@ spec:
                   additionalProperties:
                     type: string
                     maxLength: 63
+                    pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                     x-kubernetes-validations:
                       - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                         message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -159,6 +161,7 @@ spec:
                       key:
                         type: string
                         maxLength: 253
+                        pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                             message: write the key of a label, such as disk or example.com/disk
@@ -170,6 +173,7 @@ spec:
                       value:
                         type: string
                         maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                             message: "write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit"
@@ -187,6 +191,7 @@ spec:
                   description: PriorityClass of these Pods, but for those on the network of nodes.
                   type: string
                   maxLength: 63
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                       message: "write the name of a PriorityClass: a-z, 0-9, - and ., such as my-own"
@@ -194,6 +199,7 @@ spec:
                   description: "Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too."
                   type: string
                   maxLength: 253
+                  pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                       message: write the key of a label, such as disk or example.com/disk
@@ -214,6 +220,7 @@ spec:
                       description: "Class of the volume; it cannot be changed. Default: the cluster’s default class."
                       type: string
                       maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a StorageClass: a-z, 0-9, - and ., such as my-own"
@@ -238,6 +245,7 @@ spec:
                       items:
                         type: string
                         maxLength: 43
+                        pattern: ^[0-9a-f.:]+\/[0-9]{1,3}$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: write a range of addresses, such as 10.0.0.0/24
@@ -388,9 +396,6 @@ spec:
                       served:
                         type: boolean
                         description: All the while it did its work.
-                tls:
-                  description: Whether clients are answered by TLS.
-                  type: boolean
                 dataID:
                   description: "With leastPrivilege: another one when a volume is, and users may be lost."
                   type: string

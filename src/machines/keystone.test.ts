@@ -45,7 +45,7 @@ describe('the configuration of Keystone', () => {
   // detects-mutation: keystone-without-database
   it('speaks to its own database with its own user', () => {
     expect(configuration({})['database']?.['connection']).toBe(
-      'mysql+pymysql://a__keystone:pw@mariadb.ns.svc:3306/a__keystone',
+      'mysql+pymysql://a__keystone:pw@mariadb.ns.svc:3306/a__keystone?ssl_ca=/etc/openstack/database.crt',
     );
   });
 

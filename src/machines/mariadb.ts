@@ -23,7 +23,7 @@ import {
   servedBy,
   server,
 } from './parts/data/galera.ts';
-import { certificateFiles, serverCertificate, speakingTLS, tlsField, tlsStatus } from './parts/data/encryption.ts';
+import { certificateFiles, serverCertificate } from './parts/data/encryption.ts';
 import { claimToWaitFor, volumeOf } from './parts/data/volume.ts';
 import { ingressPolicy } from './parts/pods/network-policy.ts';
 import { apart, directPod, imageFor } from './parts/pods/pod-spec.ts';
@@ -84,7 +84,6 @@ export const mariadb = defineKind(
     spec,
     status: z.object({
       dataID: z.string().max(64).optional().describe('Identity of the data: the UID of the volume claim.'),
-      tls: tlsField,
       acceptedData: z.string().max(128).optional().describe('The last replaced data that a person accepted, and how.'),
     }),
     rules: [...releaseRules, ...clusterRules('galeraEnabled', 'a Galera cluster'), ...storageRules],
@@ -132,49 +131,47 @@ export const mariadb = defineKind(
             onlyReady: (scope) => servedBy(scope) === 'proxy',
           }),
           neverOlder(
-            speakingTLS(
-              updatedAfterMigrations(
-                statefulSet<Spec>({
-                  id: 'server',
-                  suffix: '',
-                  service: (scope) => (isCluster(scope.cr.spec) ? childName(scope, 'members') : scope.name),
-                  replicas: (cr) => cr.replicas,
-                  areMembers: isCluster,
-                  unless: (scope) =>
-                    isCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume, 'galeraEnabled: true'),
-                  image: (scope) => imageFor(scope, 'mariadb-server'),
-                  storage: (cr) => cr.storage,
-                  config: (scope) => sourceOf(scope, files),
-                  pod: (scope) => ({
-                    ...(isCluster(scope.cr.spec) ? apart(scope, 'server', scope.cr.spec.spread) : {}),
-                    ...directPod(scope, {
-                      name: 'mariadb',
-                      image: imageFor(scope, 'mariadb-server'),
-                      user,
-                      command: ['bash', '-c', 'bash /etc/mariadb/check-version.sh && exec bash /etc/mariadb/start.sh'],
-                      ports: { mysql: 3306 },
-                      mounts: [
-                        { at: '/etc/mariadb', secret: childName(scope, 'config') },
-                        { at: '/var/lib/mysql', volume: 'data' },
-                        { at: '/run/mysqld', empty: true },
-                        { at: '/tmp', empty: true },
-                        ...(isCluster(scope.cr.spec) ? memberMounts(scope) : []),
-                      ],
-                      startup: { exec: { command: query }, periodSeconds: 1, failureThreshold: 300, timeoutSeconds: 5 },
-                      readiness: {
-                        exec: { command: isWell },
-                        periodSeconds: 5,
-                        timeoutSeconds: 5,
-                      },
-                      liveness: { exec: { command: ping }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 },
-                      grace: 60,
-                      requests: { cpu: '200m', memory: '384Mi' },
-                      placement: scope.cr.spec,
-                      ...(isCluster(scope.cr.spec) ? member(scope) : {}),
-                    }),
+            updatedAfterMigrations(
+              statefulSet<Spec>({
+                id: 'server',
+                suffix: '',
+                service: (scope) => (isCluster(scope.cr.spec) ? childName(scope, 'members') : scope.name),
+                replicas: (cr) => cr.replicas,
+                areMembers: isCluster,
+                unless: (scope) =>
+                  isCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume, 'galeraEnabled: true'),
+                image: (scope) => imageFor(scope, 'mariadb-server'),
+                storage: (cr) => cr.storage,
+                config: (scope) => sourceOf(scope, files),
+                pod: (scope) => ({
+                  ...(isCluster(scope.cr.spec) ? apart(scope, 'server', scope.cr.spec.spread) : {}),
+                  ...directPod(scope, {
+                    name: 'mariadb',
+                    image: imageFor(scope, 'mariadb-server'),
+                    user,
+                    command: ['bash', '-c', 'bash /etc/mariadb/check-version.sh && exec bash /etc/mariadb/start.sh'],
+                    ports: { mysql: 3306 },
+                    mounts: [
+                      { at: '/etc/mariadb', secret: childName(scope, 'config') },
+                      { at: '/var/lib/mysql', volume: 'data' },
+                      { at: '/run/mysqld', empty: true },
+                      { at: '/tmp', empty: true },
+                      ...(isCluster(scope.cr.spec) ? memberMounts(scope) : []),
+                    ],
+                    startup: { exec: { command: query }, periodSeconds: 1, failureThreshold: 300, timeoutSeconds: 5 },
+                    readiness: {
+                      exec: { command: isWell },
+                      periodSeconds: 5,
+                      timeoutSeconds: 5,
+                    },
+                    liveness: { exec: { command: ping }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 },
+                    grace: 60,
+                    requests: { cpu: '200m', memory: '384Mi' },
+                    placement: scope.cr.spec,
+                    ...(isCluster(scope.cr.spec) ? member(scope) : {}),
                   }),
                 }),
-              ),
+              }),
             ),
             { image: (scope) => imageFor(scope, 'mariadb-server') },
           ),
@@ -186,7 +183,6 @@ export const mariadb = defineKind(
     conditions: (scope) => [backedUp(scope)],
     status: (scope) => ({
       ...dataID(scope),
-      ...tlsStatus(scope),
       ...(scope.record.handled['acceptData'] === undefined ? {} : { acceptedData: scope.record.handled['acceptData'] }),
     }),
   },

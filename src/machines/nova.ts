@@ -33,7 +33,7 @@ import {
   unfinishedUpgrade,
   upgradedAfter,
 } from './parts/openstack/nova-upgrade.ts';
-import { withChassis } from './parts/openstack/pretended-chassis.ts';
+import { missingChassisAddress, withChassis } from './parts/openstack/pretended-chassis.ts';
 import { catalogStep, cleanUpFor, databaseStep, schemaStep } from './parts/openstack/steps.ts';
 import { optional } from './parts/optional.ts';
 import { ingressPolicy } from './parts/pods/network-policy.ts';
@@ -178,7 +178,12 @@ export const nova = defineKind(
           ...credentials.map(secretFor),
           consoleSecret,
           ...apiCertificate('api', 'metadata', 'novncproxy'),
-          configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
+          configFiles<Spec>({
+            id: 'config',
+            files,
+            unless: (scope) =>
+              missingIdentity(scope) ?? (scope.cr.spec.virtType === 'fake' ? missingChassisAddress(scope) : undefined),
+          }),
         ],
       },
       DBCreated: databaseStep<Spec>(novaDatabases),

@@ -20,7 +20,7 @@ import { neverOlder } from './parts/data/never-older.ts';
 import { roomAt } from './parts/data/room.ts';
 import { generated, password } from './parts/data/secret.ts';
 import { configFiles, sourceOf } from './parts/data/config.ts';
-import { certificateFiles, serverCertificate, speakingTLS, tlsField, tlsStatus } from './parts/data/encryption.ts';
+import { certificateFiles, serverCertificate } from './parts/data/encryption.ts';
 import { volumeOf } from './parts/data/volume.ts';
 import { credentialsOf, amqpPort, amqpsPort, managementPort } from './parts/openstack/messaging.ts';
 import { ingressPolicy } from './parts/pods/network-policy.ts';
@@ -82,7 +82,6 @@ export const rabbitmq = defineKind(
     about: 'The message broker of a cloud.',
     spec,
     status: z.object({
-      tls: tlsField,
       dataID: z
         .string()
         .max(64)
@@ -127,58 +126,56 @@ export const rabbitmq = defineKind(
             headless: true,
           }),
           neverOlder(
-            speakingTLS(
-              statefulSet<Spec>({
-                id: 'server',
-                suffix: '',
-                service: (scope) => scope.name,
-                replicas: (cr) => cr.replicas,
-                areMembers: isBrokerCluster,
-                unless: (scope) =>
-                  isBrokerCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume, 'clusterEnabled: true'),
-                leaving: brokers.leaving,
-                image: (scope) => imageFor(scope, 'rabbitmq'),
-                storage: (cr) => cr.storage,
-                config: (scope) => sourceOf(scope, files),
-                pod: (scope) => ({
-                  ...(isBrokerCluster(scope.cr.spec) ? apart(scope, 'server', scope.cr.spec.spread) : {}),
-                  ...directPod(scope, {
-                    name: 'rabbitmq',
-                    image: imageFor(scope, 'rabbitmq'),
-                    user,
-                    // The wrapper on the PATH sends what the broker says to a file.
-                    command: ['/usr/lib/rabbitmq/bin/rabbitmq-server'],
-                    env: environment(scope),
-                    ports: {
-                      amqp: amqpPort,
-                      management: hasLeastPrivilege(scope.cr.spec) ? managementPort : 15672,
-                      prometheus: 15692,
-                    },
-                    mounts: [
-                      { at: '/etc/rabbitmq', secret: childName(scope, 'config') },
-                      { at: '/var/lib/rabbitmq', volume: 'data' },
-                      { at: '/var/log/rabbitmq', empty: true },
-                      { at: '/tmp', empty: true },
-                      ...(isBrokerCluster(scope.cr.spec) ? brokerMounts(scope) : []),
-                    ],
-                    // It listens once all else of it is up, and says nothing of connections without a word.
-                    startup: { ...listens, periodSeconds: 1, failureThreshold: 300 },
-                    readiness: takesMessages(scope.cr.spec),
-                    // This starts an Erlang of its own, which takes long where processors are scarce; so it is asked seldom.
-                    liveness: {
-                      exec: { command: ['rabbitmq-diagnostics', '--quiet', 'ping'] },
-                      periodSeconds: 60,
-                      failureThreshold: 5,
-                      timeoutSeconds: 60,
-                    },
-                    grace: 60,
-                    requests: { cpu: '100m' },
-                    placement: scope.cr.spec,
-                    ...(isBrokerCluster(scope.cr.spec) ? brokerMember(environment(scope)) : {}),
-                  }),
+            statefulSet<Spec>({
+              id: 'server',
+              suffix: '',
+              service: (scope) => scope.name,
+              replicas: (cr) => cr.replicas,
+              areMembers: isBrokerCluster,
+              unless: (scope) =>
+                isBrokerCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume, 'clusterEnabled: true'),
+              leaving: brokers.leaving,
+              image: (scope) => imageFor(scope, 'rabbitmq'),
+              storage: (cr) => cr.storage,
+              config: (scope) => sourceOf(scope, files),
+              pod: (scope) => ({
+                ...(isBrokerCluster(scope.cr.spec) ? apart(scope, 'server', scope.cr.spec.spread) : {}),
+                ...directPod(scope, {
+                  name: 'rabbitmq',
+                  image: imageFor(scope, 'rabbitmq'),
+                  user,
+                  // The wrapper on the PATH sends what the broker says to a file.
+                  command: ['/usr/lib/rabbitmq/bin/rabbitmq-server'],
+                  env: environment(scope),
+                  ports: {
+                    amqp: amqpPort,
+                    management: hasLeastPrivilege(scope.cr.spec) ? managementPort : 15672,
+                    prometheus: 15692,
+                  },
+                  mounts: [
+                    { at: '/etc/rabbitmq', secret: childName(scope, 'config') },
+                    { at: '/var/lib/rabbitmq', volume: 'data' },
+                    { at: '/var/log/rabbitmq', empty: true },
+                    { at: '/tmp', empty: true },
+                    ...(isBrokerCluster(scope.cr.spec) ? brokerMounts(scope) : []),
+                  ],
+                  // It listens once all else of it is up, and says nothing of connections without a word.
+                  startup: { ...listens, periodSeconds: 1, failureThreshold: 300 },
+                  readiness: takesMessages(scope.cr.spec),
+                  // This starts an Erlang of its own, which takes long where processors are scarce; so it is asked seldom.
+                  liveness: {
+                    exec: { command: ['rabbitmq-diagnostics', '--quiet', 'ping'] },
+                    periodSeconds: 60,
+                    failureThreshold: 5,
+                    timeoutSeconds: 60,
+                  },
+                  grace: 60,
+                  requests: { cpu: '100m' },
+                  placement: scope.cr.spec,
+                  ...(isBrokerCluster(scope.cr.spec) ? brokerMember(environment(scope)) : {}),
                 }),
               }),
-            ),
+            }),
             { image: (scope) => imageFor(scope, 'rabbitmq') },
           ),
           data,
@@ -186,7 +183,7 @@ export const rabbitmq = defineKind(
         ],
       },
     },
-    status: (scope) => ({ ...tlsStatus(scope), ...dataOf(scope) }),
+    status: dataOf,
   },
 );
 

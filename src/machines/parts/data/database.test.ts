@@ -113,7 +113,7 @@ describe('connection and SQL', () => {
     const database = databaseOf(given());
     const read = () => "p@ss'\\";
     expect(fill(connection(database), read)).toBe(
-      'mysql+pymysql://a__keystone:p%40ss%27%5C@mariadb.ns.svc:3306/a__keystone',
+      'mysql+pymysql://a__keystone:p%40ss%27%5C@mariadb.ns.svc:3306/a__keystone?ssl_ca=/etc/openstack/database.crt',
     );
     expect(fill(databaseSql(database), read).trim().split('\n')).toEqual([
       'CREATE DATABASE IF NOT EXISTS `a__keystone` CHARACTER SET utf8mb3;',

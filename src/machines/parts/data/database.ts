@@ -8,7 +8,7 @@ import { job, jobOf, type Blocked } from '../pods/job.ts';
 import { imageOfPeer, type Mount, type Program } from '../pods/pod-spec.ts';
 import { timeOutsFor } from '../time-outs.ts';
 import { skipped } from './clean-up.ts';
-import { authorityPath, authorityPaths, speaksTLS } from './encryption.ts';
+import { authorityPath, authorityPaths } from './encryption.ts';
 import { secretDigest } from './secret.ts';
 
 const mysqlUser = 42434;
@@ -20,7 +20,6 @@ export interface Database {
   readonly names: readonly string[];
   readonly password: (as: SecretRef['as']) => SecretRef;
   /** Whether the server speaks TLS. */
-  readonly isEncrypted: boolean;
   /** Options by which its clients give up. */
   readonly timeOuts?: Ini[string];
 }
@@ -47,14 +46,13 @@ export function databaseOf<Spec extends DatabaseSpec>(scope: Scope<Spec>, plain:
       given === undefined
         ? { secret: childName(scope, 'db-password'), key: 'password', as }
         : { secret: given, key: 'password', whose: 'user', as },
-    isEncrypted: speaksTLS(scope, 'database'),
     timeOuts: timeOutsFor(scope, 'database'),
   };
 }
 
-/** `mysql+pymysql://user:password@host:3306/name`, for oslo.db; with whom to trust where the server speaks TLS. */
+/** `mysql+pymysql://user:password@host:3306/name?ssl_ca=…`, for oslo.db. */
 export function connection(database: Database, name = database.names[0] ?? ''): Text {
-  const trust = database.isEncrypted ? `?ssl_ca=${authorityPath('database')}` : '';
+  const trust = `?ssl_ca=${authorityPath('database')}`;
   return [`mysql+pymysql://${database.user}:`, database.password('url'), `@${database.host}:3306/${name}${trust}`];
 }
 
@@ -248,7 +246,6 @@ function sqlProgram<Spec extends DatabaseSpec>(
     ...Object.entries(authorityPaths(scope)).map(([at, file]) => ({ at, secret: childName(scope, 'config'), file })),
     { at: '/tmp', empty: true },
   ];
-  const trust = speaksTLS(scope, 'database') ? [`--ssl-ca=${authorityPath('database')}`] : [];
   return {
     name,
     image: imageOfPeer(scope, 'database', 'mariadb-server'),
@@ -256,7 +253,7 @@ function sqlProgram<Spec extends DatabaseSpec>(
     command: [
       'mariadb',
       '--defaults-file=/etc/database/admin.cnf',
-      ...trust,
+      `--ssl-ca=${authorityPath('database')}`,
       '--batch',
       '--execute',
       [`source /etc/database/${file}`, ...then].join('\n'),

@@ -1,24 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import { scopeWith } from '../../../../test/support/scope.ts';
 import { conditionOf, isReady, testCloud } from '../../../../test/support/cloud.ts';
 import { Builtin } from '../../../kube/object.ts';
-import type { Child } from '../../engine/child.ts';
-import { speakingTLS } from './encryption.ts';
-
-const set = (is: 'ready' | 'progressing') =>
-  speakingTLS({
-    id: 'server',
-    type: Builtin.StatefulSet,
-    nameIn: () => 'a',
-    look: () => ({ is, settled: true, reason: 'r', message: 'm', by: { kind: 'StatefulSet', name: 'a' } }),
-  } as unknown as Child<object>);
-
-const learned = (is: 'ready' | 'progressing') => set(is).look(scopeWith({})).learned?.answers;
 
 describe('TLS of a server', () => {
-  it('is known to be spoken once all of its Pods were started so', () => {
-    expect(learned('ready')).toEqual({ tls: 'spoken' });
-    expect(learned('progressing')).toBeUndefined();
+  it('is required by a client that is configured before the server exists', async () => {
+    const cloud = await testCloud();
+    const operator = await cloud.start();
+    await cloud.apply('Keystone', 'keystone');
+    const config = () => cloud.get(Builtin.Secret, 'keystone-config')?.['data'] as Record<string, string> | undefined;
+    await cloud.clock.until(() => config() !== undefined);
+    expect(atob(config()?.['keystone.conf'] ?? '')).toMatch(/^connection = .*\?ssl_ca=/m);
+    operator.kill();
+    cloud.world.stop();
   });
 
   it('is what its clients speak, who trust the authority of this one alone', async () => {

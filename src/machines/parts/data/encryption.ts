@@ -1,11 +1,10 @@
-import { z } from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import type { Child, Files } from '../../engine/child.ts';
 import { childName, type Scope, type SecretView } from '../../engine/scope.ts';
-import type { Text } from '../../engine/text.ts';
+import type { SecretRef, Text } from '../../engine/text.ts';
 import type { Secured } from '../spec.ts';
 import { trustedText } from '../tls/served.ts';
-import { generated } from './secret.ts';
+import { generated, secretDigest } from './secret.ts';
 
 /**
  * What clients say to a server that keeps data is encrypted, without anybody asking for it. Each server has an authority of its
@@ -32,25 +31,6 @@ export function certificateFiles<Spec>(scope: Scope<Spec>): Files {
   return Object.fromEntries(['tls.crt', 'tls.key', 'ca.crt'].map((key) => [key, [{ secret, key, as: 'pem' }]]));
 }
 
-/** Records that the server has been ready with its certificate. `tlsStatus` then reports it to clients. */
-export function speakingTLS<Spec>(child: Child<Spec>): Child<Spec> {
-  return {
-    ...child,
-    look: (scope) => {
-      const found = child.look(scope);
-      if (found.is !== 'ready') return found;
-      return { ...found, learned: { ...found.learned, answers: { ...found.learned?.answers, [id]: 'spoken' } } };
-    },
-  };
-}
-
-export const tlsField = z.boolean().optional().describe('Whether clients are answered by TLS.');
-
-/** For the status of the server. */
-export function tlsStatus<Spec>({ record }: Scope<Spec>): { tls?: true } {
-  return record.answers[id] === undefined ? {} : { tls: true };
-}
-
 /** What a resource uses whose server may speak TLS. */
 type Use = 'database' | 'messaging';
 /** Whom it trusts: those, and the authority of all APIs, which has signed its own certificate, too. */
@@ -62,19 +42,23 @@ export function trustsApis<Spec>({ cr }: Scope<Spec>): boolean {
 }
 
 function trustedBy<Spec>(scope: Scope<Spec>): readonly Trusted[] {
-  return all.filter((one) => (one === 'apis' ? trustsApis(scope) : speaksTLS(scope, one)));
+  return all.filter((one) => (one === 'apis' ? trustsApis(scope) : hasServerCA(scope, one)));
 }
 
 /**
- * Whether the client configuration enables TLS. It does as soon as the server reports `status.tls`, because the server's CA
- * exists from then on. It stays enabled if the server's status is lost.
+ * Whether the client configuration includes the CA of a server. The file is omitted only until the server has generated
+ * its CA. The configuration requires TLS regardless, so a missing CA can never result in an unencrypted connection.
  */
-export function speaksTLS<Spec>(scope: Scope<Spec>, use: Use): boolean {
+function hasServerCA<Spec>(scope: Scope<Spec>, use: Use): boolean {
   if (!scope.uses(use)) return false;
   const ref = { namespace: scope.namespace, name: childName(scope, 'config') };
   const { digests } = (scope.lookup.get(Builtin.Secret, ref) ?? {}) as Partial<SecretView>;
-  const { tls } = (scope.peer(use).object?.['status'] ?? {}) as { tls?: boolean };
-  return tls === true || digests?.[authorityFile(use)] !== undefined;
+  return digests?.[authorityFile(use)] !== undefined || secretDigest(scope, serverCA(scope, use)) !== undefined;
+}
+
+function serverCA<Spec>(scope: Scope<Spec>, use: Use): SecretRef {
+  const { kind, name } = scope.peer(use);
+  return { secret: childName({ name }, id), key: 'ca.crt', of: `${kind}/${name}`, as: 'pem' };
 }
 
 /** The key of the Secret `-config` that has it. */
@@ -101,9 +85,7 @@ export function authorityFiles<Spec>(scope: Scope<Spec>): Files {
   return Object.fromEntries(
     trustedBy(scope).map((one): [string, Text] => {
       if (one === 'apis') return [authorityFile(one), trustedText(scope as Scope<Secured>)];
-      const { kind, name } = scope.peer(one);
-      const secret = childName({ name }, id);
-      return [authorityFile(one), [{ secret, key: 'ca.crt', of: `${kind}/${name}`, as: 'pem' }]];
+      return [authorityFile(one), [serverCA(scope, one)]];
     }),
   );
 }

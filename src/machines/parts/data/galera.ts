@@ -108,7 +108,9 @@ export function servedBy(scope: Of): string {
   if (!isCluster(scope.cr.spec)) return server.id;
   const { namespace, name } = scope;
   const live = scope.lookup.get(Builtin.Service, { namespace, name });
-  const { selector } = (live?.['spec'] ?? {}) as { selector?: Record<string, string> };
+  // A new Service has no traffic to preserve. Selecting the members would send writes to all of them.
+  if (live === undefined) return 'proxy';
+  const { selector } = (live['spec'] ?? {}) as { selector?: Record<string, string> };
   const there = scope.lookup.get(Builtin.Deployment, { namespace, name: childName(scope, 'proxy') });
   const { readyReplicas = 0 } = (there?.['status'] ?? {}) as { readyReplicas?: number };
   return selector?.[Label.component] === 'proxy' || readyReplicas > 0 ? 'proxy' : server.id;

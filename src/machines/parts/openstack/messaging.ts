@@ -5,7 +5,7 @@ import { childName, type Scope } from '../../engine/scope.ts';
 import type { Ini, Text } from '../../engine/text.ts';
 import { stampOf } from '../access/credential.ts';
 import { hasLeastPrivilege, type Privileged } from '../access/least-privilege.ts';
-import { authorityPath, speaksTLS } from '../data/encryption.ts';
+import { authorityPath } from '../data/encryption.ts';
 import { given } from '../data/secret.ts';
 import { objectName, ref } from '../spec.ts';
 import { timeOutsFor } from '../time-outs.ts';
@@ -77,7 +77,7 @@ export function transportUrl<Spec extends MessagingSpec>(scope: Scope<Spec>, rol
   const { secretName } = scope.cr.spec.messageQueue;
   if (secretName !== undefined) return [{ secret: secretName, key: 'transport_url', whose: 'user', as: 'broker' }];
   const { name } = scope.peer('messaging');
-  const at = `@${name}.${scope.namespace}.svc:${portOf(scope)}/`;
+  const at = `@${name}.${scope.namespace}.svc:${amqpsPort}/`;
   if (hasBrokerUser(scope.cr.spec)) {
     const { name: user, key } = loginAs(scope, role);
     return [`rabbit://${user}:`, { secret: childName(scope, brokerUserId), key, as: 'url' }, `${at}${vhostOf(scope)}`];
@@ -102,18 +102,14 @@ export const amqpsPort = 5671;
 /** Of the management API, by TLS. */
 export const managementPort = 15671;
 
-function portOf<Spec>(scope: Scope<Spec>): number {
-  return speaksTLS(scope, 'messaging') ? amqpsPort : amqpPort;
-}
-
 /** The ports by which a readiness probe knows that the queue is reached; none where only the user's Secret knows. */
 export function messagingPorts<Spec extends MessagingSpec>(scope: Scope<Spec>): readonly number[] {
-  return scope.cr.spec.messageQueue.secretName === undefined ? [portOf(scope)] : [];
+  return scope.cr.spec.messageQueue.secretName === undefined ? [amqpsPort] : [];
 }
 
 /** RabbitMQ 4 has no other queues that outlive a broker. */
 export function messagingSections<Spec>(scope: Scope<Spec>): Ini {
-  const trust = speaksTLS(scope, 'messaging') ? { ssl: true, ssl_ca_file: authorityPath('messaging') } : {};
+  const trust = scope.uses('messaging') ? { ssl: true, ssl_ca_file: authorityPath('messaging') } : {};
   return {
     oslo_messaging_rabbit: {
       rabbit_quorum_queue: true,

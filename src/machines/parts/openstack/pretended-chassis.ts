@@ -1,6 +1,7 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import type { Files } from '../../engine/child.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
+import type { Unknown } from '../applied.ts';
 import { directPod, little, type Program } from '../pods/pod-spec.ts';
 import { bin } from '../pods/program.ts';
 import { networkIn, ovnFiles, ovnPaths, type Network } from './ovn-client.ts';
@@ -95,6 +96,19 @@ while True:
 function networkOfChassis<Spec>(scope: Scope<Spec>): Network | undefined {
   const { ovnRef } = (scope.peer('network').object?.['spec'] ?? {}) as { ovnRef?: string };
   return ovnRef === undefined ? undefined : networkIn(ovnRef, scope.resource('OVNNetwork', ovnRef));
+}
+
+/**
+ * Holds the configuration while an existing OVNNetwork reports no address, for example after a restore without statuses.
+ * Rendering it in that state would remove the client certificate of the chassis.
+ */
+export function missingChassisAddress<Spec>(scope: Scope<Spec>): Unknown | undefined {
+  const network = networkOfChassis(scope);
+  if (network === undefined || network.southboundDBAddresses !== undefined) return undefined;
+  const by = { kind: 'OVNNetwork', name: network.name };
+  if (scope.resource(by.kind, by.name) === undefined) return undefined;
+  const message = `${by.kind}/${by.name} has not reported the address of its southbound database yet`;
+  return { unknown: { reason: 'DependencyNotReady', message, by } };
 }
 
 /** What it shows to the databases of that network. */

@@ -1,0 +1,144 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { at } from '../../test/scenarios/bench.ts';
+import { isReady, namespace, readyCloud, withOther, type TestCloud } from '../../test/support/cloud.ts';
+import type { KubeClient } from '../kube/client.ts';
+import { Builtin, refOf, type KubeObject, type ResourceType } from '../kube/object.ts';
+import { Annotation, Label, MANAGED_BY } from '../machines/engine/annotations.ts';
+import { controllerOf } from '../machines/engine/ownership.ts';
+import { GROUP } from '../machines/engine/resource.ts';
+import { kinds } from '../machines/index.ts';
+
+const minimal = { ovnNetwork: {}, nova: { virtType: 'fake' } };
+const profiles = [
+  { profile: 'the minimal spec', spec: minimal },
+  {
+    profile: 'HA, TLS, least privilege, network policies and public endpoints',
+    spec: {
+      ...minimal,
+      availability: 'HA',
+      tls: { enabled: true },
+      leastPrivilege: true,
+      networkPolicy: {},
+      endpoints: {
+        public: {
+          domains: ['cloud.example.org'],
+          ingress: { waitForAddress: false, waitForCertificate: false },
+          consoles: true,
+        },
+      },
+    },
+  },
+];
+const nodes = [1, 2, 3].map((index) => ({ name: `node-${index}` }));
+
+let cloud: TestCloud;
+let operator: { kill(): void } | undefined;
+afterEach(() => {
+  operator?.kill();
+  cloud.world.stop();
+});
+
+interface Child {
+  readonly type: ResourceType;
+  readonly object: KubeObject;
+}
+
+const nameOf = ({ kind, metadata }: KubeObject): string => `${kind}/${metadata.name}`;
+const list = (types: readonly ResourceType[]): Child[] =>
+  types.flatMap((type) => cloud.world.api.store.list(type, namespace).map((object) => ({ type, object })));
+const resources = (): Child[] => list(kinds.map(({ type }) => type));
+
+/** Returns the built-in objects that hold no data. The operator does not recreate a finished Job. */
+function recreatable(): Child[] {
+  const types = Object.values<ResourceType>(Builtin).filter((type) => type.namespaced && type !== Builtin.Job);
+  return list(types).filter(({ object }) => controllerOf(object)?.apiVersion.startsWith(`${GROUP}/`));
+}
+
+/** The digests of the desired object and, for a Secret, of its data. */
+function fingerprintOf({ metadata: { annotations = {} } }: KubeObject): string {
+  return `${annotations[Annotation.applied]} ${annotations[Annotation.content]}`;
+}
+
+/** The objects that the operator applied with different content than before, even temporarily, and the Jobs that it ran. */
+const changes = new Set<string>();
+let fingerprints: ReadonlyMap<string, string>;
+
+async function startOperator(): Promise<void> {
+  const client = cloud.world.client();
+  const apply: KubeClient['apply'] = (type, object, options) => {
+    if (fingerprints.get(nameOf(object)) !== fingerprintOf(object)) changes.add(nameOf(object));
+    return client.apply(type, object, options);
+  };
+  operator = await cloud.start({ client: withOther(client, { apply }) });
+}
+
+/** Damages the cloud, waits until the operator has repaired it, and returns the changes. */
+async function changesAfter(damage: () => Promise<unknown>): Promise<string[]> {
+  const children = recreatable();
+  fingerprints = new Map([...children, ...resources()].map(({ object }) => [nameOf(object), fingerprintOf(object)]));
+  changes.clear();
+  await damage();
+  // The statuses do not show the damage until the operator has observed it.
+  await cloud.clock.advance(5000);
+  const isManaged = ({ type, object }: Child): boolean =>
+    cloud.get(type, object.metadata.name)?.metadata.labels?.[Label.managedBy] === MANAGED_BY;
+  const isRepaired = await cloud.clock.until(
+    () => resources().every(({ object }) => isReady(object)) && children.every(isManaged),
+  );
+  expect(
+    isRepaired,
+    resources()
+      .flatMap(({ object }) => at(object, 'status.waitingFor') ?? [])
+      .join('; '),
+  ).toBe(true);
+  return [...changes];
+}
+
+const remove = ({ type, object }: Child) => cloud.admin.delete(type, refOf(object));
+const relabel = ({ type, object }: Child) =>
+  cloud.admin.mergePatch(type, refOf(object), { metadata: { labels: { [Label.managedBy]: 'other' } } });
+const wipeStatus = ({ type, object }: Child) =>
+  cloud.admin.mergePatch(type, refOf(object), { status: null }, { subresource: 'status' });
+const secrets = (): Child[] => recreatable().filter(({ type }) => type === Builtin.Secret);
+
+/** OVN clients connect by IP address, so they must change when one of these Services gets a new address. */
+const isOvnAddress = ({ object }: Child): boolean => /^Service\/c-ovn-[ns]b-db-\d$/.test(nameOf(object));
+
+describe.each(profiles)('a control plane with $profile', ({ spec }) => {
+  beforeEach(async () => {
+    cloud = await readyCloud([['OpenStackControlPlane', 'c', spec]], { nodes });
+    // Completes the work that does not block readiness.
+    await changesAfter(startOperator);
+  });
+
+  it('gets an identical object back after any one recreatable object is deleted', async () => {
+    const children = recreatable().filter((child) => !isOvnAddress(child));
+    expect(children.map(({ object }) => nameOf(object))).toContain('Secret/c-neutron-config');
+    for (const child of children)
+      expect.soft(await changesAfter(() => remove(child)), nameOf(child.object)).toEqual([]);
+  });
+
+  it.each([
+    { damage: 'the configuration Secrets are deleted', requests: () => secrets().map(remove) },
+    { damage: 'the configuration Secrets lose their managed-by label', requests: () => secrets().map(relabel) },
+    {
+      damage: 'a restore lacks the configuration Secrets and the statuses',
+      requests: () => [...secrets().map(remove), ...resources().map(wipeStatus)],
+    },
+    {
+      damage: 'a restore lacks the recreatable objects and the statuses',
+      requests: () => [
+        ...recreatable()
+          .filter((child) => !isOvnAddress(child))
+          .map(remove),
+        ...resources().map(wipeStatus),
+      ],
+    },
+  ])('keeps TLS to MariaDB and RabbitMQ and changes nothing else when $damage', async ({ requests }) => {
+    operator?.kill();
+    expect(await changesAfter(() => Promise.all(requests()).then(startOperator))).toEqual([]);
+    const data = cloud.get(Builtin.Secret, 'c-neutron-config')?.['data'] as Record<string, string>;
+    expect(atob(data['neutron.conf'] ?? '')).toMatch(/^connection = .*\?ssl_ca=/m);
+    expect(atob(data['neutron.conf'] ?? '')).toMatch(/^transport_url = .*:5671/m);
+  });
+});
