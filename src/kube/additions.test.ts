@@ -9,6 +9,7 @@ const whose: Whose = {
   fields: {
     type: { usually: 'ClusterIP' },
     addresses: ours,
+    strategy: { discriminator: 'type' },
     selector: { isOurs: true, isWhole: true },
     containers: {
       isOurs: true,
@@ -24,6 +25,10 @@ describe('what others add', () => {
     { wanted: {}, live: { type: 'ClusterIP', addresses: [], anybodys: 1 } },
     { wanted: { selector: { a: 'b' } }, live: { selector: { a: 'b' } } },
     { wanted: { containers: [{ name: 'a' }] }, live: { containers: [{ name: 'a', tty: true, args: [], env: [] }] } },
+    {
+      wanted: { strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0 } } },
+      live: { strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0, maxSurge: '25%' } } },
+    },
     // Changed and not added: that is mended by an apply.
     { wanted: { selector: { a: 'b' } }, live: { selector: { a: 'c' } } },
   ])('is nothing where $wanted became $live', ({ wanted, live }) => {
@@ -57,6 +62,12 @@ describe('what others add', () => {
       facts: ['selector.c', 'added-value'],
       patch: { selector: { c: null } },
     },
+    {
+      wanted: { strategy: { type: 'Recreate' } },
+      live: { strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: '25%' } } },
+      facts: ['strategy', 'RollingUpdate'],
+      patch: { strategy: { type: 'Recreate', rollingUpdate: null } },
+    },
     // What is wanted in its place comes back by the same patch: there may be one source only.
     {
       wanted: { volumes: [{ name: 'a', emptyDir: {} }] },
@@ -65,7 +76,12 @@ describe('what others add', () => {
       patch: { volumes: [{ name: 'a', emptyDir: {} }] },
     },
   ])('is taken away where $wanted became $live', ({ wanted, live, facts, patch }) => {
-    expect(additionsTo(wanted, live, whose)).toEqual({ found: [mentioning(...facts)], patch });
+    expect(additionsTo(wanted, live, whose)).toEqual({
+      found: [mentioning(...facts)],
+      fields: [facts[0]],
+      patch,
+      patched: patched(live, patch),
+    });
   });
 
   it('is gone after one patch, with all that is wanted there', () => {

@@ -8,6 +8,11 @@ export interface Whose {
   readonly usually?: unknown;
   /** Where we set it, nothing besides: what somebody adds inside goes. */
   readonly isWhole?: true;
+  /**
+   * The field that selects the variant of a union, such as the `type` of a rollout strategy. An object of another variant
+   * is replaced, because the API server rejects a mix of variants. Within the desired variant, `fields` applies.
+   */
+  readonly discriminator?: string;
   /** Of an object its fields, of a list those of its items. */
   readonly fields?: Readonly<Record<string, Whose>>;
 }
@@ -16,26 +21,38 @@ export interface Whose {
 export interface Additions {
   /** `spec.externalIPs is ["192.0.2.1"]`, of each. */
   readonly found: readonly string[];
+  /** The path of each addition, such as `spec.externalIPs`. */
+  readonly fields: readonly string[];
   readonly patch: object;
+  /** The live object with the patch applied. */
+  readonly patched: object;
 }
+
+/** Maps the path of each addition to its description. */
+type Found = Map<string, string>;
 
 /**
  * What a server-side apply would leave, because another manager owns it. The patch also brings back what is missing beside
  * it: of a volume or a variable only one kind of source may be there at a time.
  */
 export function additionsTo(wanted: unknown, live: object, whose: Whose): Additions | undefined {
-  const found: string[] = [];
-  const restored = restore(wanted, live, whose, '', found);
-  if (found.length === 0) return undefined;
-  return { found, patch: patchBetween(live, restored) as object };
+  const found: Found = new Map();
+  const patched = restore(wanted, live, whose, '', found) as object;
+  if (found.size === 0) return undefined;
+  return {
+    found: [...found].map(([path, description]) => `${path} ${description}`),
+    fields: [...found.keys()],
+    patch: patchBetween(live, patched) as object,
+    patched,
+  };
 }
 
-function restore(wanted: unknown, live: unknown, whose: Whose, path: string, found: string[]): unknown {
+function restore(wanted: unknown, live: unknown, whose: Whose, path: string, found: Found): unknown {
   if (live === undefined) return wanted;
   if (wanted === undefined) {
     if (whose.isOurs === true || 'usually' in whose) {
       if (isNothing(live) || (whose.usually !== undefined && isSame(whose.usually, live))) return live;
-      found.push(`${path} is ${inShort(live)}`);
+      found.set(path, `is ${inShort(live)}`);
       return undefined;
     }
     if (whose.fields === undefined || !isObject(live)) return live;
@@ -56,9 +73,14 @@ function restoreFields(
   live: Readonly<Record<string, unknown>>,
   whose: Whose,
   path: string,
-  found: string[],
+  found: Found,
 ): object {
   const wanted = given ?? {};
+  const { discriminator } = whose;
+  if (discriminator !== undefined && discriminator in wanted && wanted[discriminator] !== live[discriminator]) {
+    found.set(path, `is ${inShort(live)}`);
+    return wanted;
+  }
   const isClosed = whose.isWhole === true && given !== undefined;
   const fields = [...new Set([...Object.keys(live), ...Object.keys(wanted)])].map((name) => {
     const rule = isClosed && wanted[name] === undefined ? ours : { ...whose.fields?.[name], ...inside(whose) };
@@ -73,7 +95,7 @@ function restoreItems(
   live: readonly unknown[],
   whose: Whose,
   path: string,
-  found: string[],
+  found: Found,
 ): unknown {
   const key = mergeKeyOf(path.slice(path.lastIndexOf('.') + 1), wanted);
   if (key === undefined) return changed(wanted, live, whose, path);
@@ -86,7 +108,7 @@ function restoreItems(
     return restore(item, match, rule, `${path}[${String(name)}]`, found);
   });
   if (whose.isOurs !== true && whose.isWhole !== true) return [...restored, ...left];
-  for (const item of left) found.push(`${path}[${String((item as Record<string, unknown>)[key])}] was added`);
+  for (const item of left) found.set(`${path}[${String((item as Record<string, unknown>)[key])}]`, 'was added');
   return restored;
 }
 

@@ -1,4 +1,4 @@
-import { quantityValue } from './quantity.ts';
+import { storedMillis } from './quantity.ts';
 
 /** Where an object is not what we want: `spec.replicas`, and both values in short. */
 export interface Difference {
@@ -12,21 +12,36 @@ export interface Difference {
  * no difference. Lists of named things are matched by their merge key, as server-side apply does; quantities are
  * compared by value. Neither argument is changed.
  */
-export function firstDifference(wanted: unknown, live: unknown, path = ''): Difference | undefined {
-  if (live === undefined && isEmpty(wanted)) return undefined;
+export function firstDifference(
+  wanted: unknown,
+  live: unknown,
+  path = '',
+  ignoredPaths?: ReadonlySet<string>,
+): Difference | undefined {
+  if (ignoredPaths?.has(path) === true || (live === undefined && isEmpty(wanted))) return undefined;
   if (Array.isArray(wanted)) {
-    return Array.isArray(live) ? listDifference(wanted, live, path) : different(wanted, live, path);
+    return Array.isArray(live) ? listDifference(wanted, live, path, ignoredPaths) : different(wanted, live, path);
   }
   if (isObject(wanted)) {
     if (!isObject(live)) return different(wanted, live, path);
     for (const [key, value] of Object.entries(wanted)) {
       if (value === undefined) continue;
-      const found = firstDifference(value, live[key], path === '' ? key : `${path}.${key}`);
+      const found = firstDifference(value, live[key], path === '' ? key : `${path}.${key}`, ignoredPaths);
       if (found !== undefined) return found;
     }
     return undefined;
   }
   return isSameScalar(wanted, live, path) ? undefined : different(wanted, live, path);
+}
+
+/** Returns the paths of all fields that differ, by the rules of `firstDifference`. */
+export function differentPaths(wanted: unknown, live: unknown): string[] {
+  const paths = new Set<string>();
+  for (;;) {
+    const difference = firstDifference(wanted, live, '', paths);
+    if (difference === undefined) return [...paths];
+    paths.add(difference.path);
+  }
 }
 
 /** The keys by which the API merges lists of objects. Tried in order; the first that every wanted item has counts. */
@@ -44,7 +59,12 @@ const mergeKeys: Readonly<Record<string, readonly string[]>> = {
 /** Lists to which servers and policies append, and of which the order says nothing. */
 const sets: ReadonlySet<string> = new Set(['tolerations', 'drop']);
 
-function listDifference(wanted: readonly unknown[], live: readonly unknown[], path: string): Difference | undefined {
+function listDifference(
+  wanted: readonly unknown[],
+  live: readonly unknown[],
+  path: string,
+  ignoredPaths: ReadonlySet<string> | undefined,
+): Difference | undefined {
   const field = path.slice(path.lastIndexOf('.') + 1);
   const key = mergeKeyOf(field, wanted);
   if (sets.has(field)) {
@@ -54,7 +74,7 @@ function listDifference(wanted: readonly unknown[], live: readonly unknown[], pa
   if (key === undefined) {
     if (wanted.length !== live.length) return different(wanted, live, path);
     for (const [index, item] of wanted.entries()) {
-      const found = firstDifference(item, live[index], `${path}[${index}]`);
+      const found = firstDifference(item, live[index], `${path}[${index}]`, ignoredPaths);
       if (found !== undefined) return found;
     }
     return undefined;
@@ -63,7 +83,7 @@ function listDifference(wanted: readonly unknown[], live: readonly unknown[], pa
     if (!isObject(item)) continue;
     const at = `${path}[${String(item[key])}]`;
     const match = live.find((candidate) => isObject(candidate) && candidate[key] === item[key]);
-    const found = firstDifference(item, match, at);
+    const found = firstDifference(item, match, at, ignoredPaths);
     if (found !== undefined) return found;
   }
   return undefined;
@@ -89,13 +109,8 @@ export function isSameImage(wanted: unknown, live: unknown): boolean {
 function isSameScalar(wanted: unknown, live: unknown, path: string): boolean {
   if (wanted === live || (path.endsWith('].image') && isSameImage(wanted, live))) return true;
   if (!/\b(limits|requests|capacity)\./.test(path) && !path.endsWith('sizeLimit')) return false;
-  const [a, b] = [quantityValue(wanted), quantityValue(live)];
-  return a !== undefined && (a === b || inThousandths(a) === b);
-}
-
-/** What the API server makes of a quantity that is finer: it rounds up. */
-function inThousandths(value: number): number {
-  return Math.ceil(Number((value * 1000).toPrecision(15))) / 1000;
+  const millis = storedMillis(wanted);
+  return millis !== undefined && millis === storedMillis(live);
 }
 
 /** What the server leaves out: nothing, an empty text or list, and an object of only such. */

@@ -1,5 +1,6 @@
 const decimal: Readonly<Record<string, number>> = { n: -9, u: -6, m: -3, '': 0, k: 3, M: 6, G: 9, T: 12, P: 15, E: 18 };
 const binary: Readonly<Record<string, number>> = { Ki: 10, Mi: 20, Gi: 30, Ti: 40, Pi: 50, Ei: 60 };
+const form = /^([+-]?[0-9.]+)(?:[eE]([+-]?[0-9]+)|([numkMGTPE]|[KMGTPE]i)?)$/;
 
 /**
  * The value of a Kubernetes quantity (`10Gi`, `500m`, `1e3`) in its base unit; undefined when it is none. Exactly the same
@@ -8,9 +9,31 @@ const binary: Readonly<Record<string, number>> = { Ki: 10, Mi: 20, Gi: 30, Ti: 4
 export function quantityValue(text: unknown): number | undefined {
   if (typeof text === 'number') return text;
   if (typeof text !== 'string') return undefined;
-  const match = /^([+-]?[0-9.]+)(?:[eE]([+-]?[0-9]+)|([numkMGTPE]|[KMGTPE]i)?)$/.exec(text);
+  const match = form.exec(text);
   if (match === null) return undefined;
   const [, digits, exponent, suffix = ''] = match;
   const number = Number(`${digits}e${exponent ?? decimal[suffix] ?? 0}`) * 2 ** (binary[suffix] ?? 0);
   return Number.isNaN(number) ? undefined : number;
+}
+
+const MAX_BINARY_MILLIS = (2n ** 63n - 1n) * 1000n;
+
+/**
+ * Returns the exact value, in thousandths, that the API server stores for a quantity in a resource list. The server rounds
+ * up to 1m and caps values with a binary suffix at 2^63-1. Use this function to compare a desired and a live quantity.
+ *
+ * Returns undefined unless the input is a non-negative quantity. Sources: `ParseQuantity` in k8s.io/apimachinery and
+ * `SetDefaults_ResourceList` in k8s.io/kubernetes.
+ */
+export function storedMillis(quantity: unknown): bigint | undefined {
+  if ((quantityValue(quantity) ?? -1) < 0) return undefined;
+  const [, digits, exponent, suffix = ''] = form.exec(String(quantity)) ?? [];
+  if (digits === undefined) return undefined;
+  const [whole = '', fraction = ''] = digits.split('.');
+  const mantissa = BigInt(whole + fraction) << BigInt(binary[suffix] ?? 0);
+  // The exponent is user input. Limiting it bounds the size of the result.
+  const power = Math.min(Math.max(Number(exponent ?? decimal[suffix] ?? 0), -100), 100) + 3 - fraction.length;
+  const scale = 10n ** BigInt(Math.abs(power));
+  const millis = power >= 0 ? mantissa * scale : (mantissa + scale - 1n) / scale;
+  return suffix in binary && millis > MAX_BINARY_MILLIS ? MAX_BINARY_MILLIS : millis;
 }

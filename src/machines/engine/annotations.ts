@@ -26,7 +26,7 @@ export const Annotation = {
   applied: `${GROUP}/applied`,
   /** On an HTTPRoute, Ingress or public Service: the settings for which it was created. Other settings get a new object. */
   exposure: `${GROUP}/exposure`,
-  /** On a child: how many times in a row what others had done to it was undone, and when last. */
+  /** On a child: the recent drift repairs, from which the operator computes its back-off. */
   restored: `${GROUP}/restored`,
   /** On what makes Pods, while none is let in: when it was last had to ask again. */
   askedAgain: `${GROUP}/asked-again`,

@@ -149,6 +149,8 @@ export type Due =
       readonly files?: Files;
       readonly reads?: Reads;
       readonly cause?: UpdateCause;
+      /** The paths of the fields that another client changed. */
+      readonly fields?: readonly string[];
       readonly why: string;
       /** A checkpoint update that is saved before the object is applied. */
       readonly noted?: Lesson;
@@ -195,6 +197,8 @@ export type Due =
       /** What is wanted is as before: somebody else changed the object. */
       readonly repairs?: true;
       readonly cause?: UpdateCause;
+      /** The paths of the fields that another client changed. */
+      readonly fields?: readonly string[];
       readonly why: string;
     };
 

@@ -1,4 +1,4 @@
-import { firstDifference } from '../../kube/difference.ts';
+import { differentPaths, firstDifference } from '../../kube/difference.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { Annotation, keptByOthers } from '../engine/annotations.ts';
 import type { Child, ChildVerb, Due, Files, Finding, Reads, UpdateCause } from '../engine/child.ts';
@@ -96,7 +96,9 @@ function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>)
   const additions = isLast ? additionsIn(live, object, part.complete) : undefined;
   const restoration = additions === undefined ? {} : restored(scope, part.type, live, additions);
   if (restoration.due !== undefined) return { by, ...judged, ...restoration };
-  const difference = knownDifference(live, object) ?? (differs === undefined ? undefined : { why: differs });
+  // The patch for the additions is backing off. Changes that it does not cover are reverted independently.
+  const changed = additions === undefined ? knownDifference(live, object) : differenceIn(additions.patched, object);
+  const difference = changed ?? (differs === undefined ? undefined : { why: differs, fields: ['data'] });
   if (difference === undefined || judged.due !== undefined) return { by, ...judged, ...restoration };
   const uid = live.metadata.uid ?? '';
   if (live['immutable'] === true) {
@@ -106,9 +108,9 @@ function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>)
   const due: Due = { verb: 'apply', type: part.type, object: written, uid, ...difference, ...files };
   // mutation-site: existing-object-not-updated
   if (!isLast) return { by, ...judged, due };
-  // Both are undone in one turn: each time that anything is written, a policy has its say on all of it.
-  const repair = additions === undefined ? broughtBack(scope, live, due, mirrorHint(scope, object, live)) : restoration;
-  return { by, ...judged, ...repair };
+  const repair = broughtBack(scope, live, due, mirrorHint(scope, object, live));
+  const wakeAt = Math.min(restoration.wakeAt ?? Infinity, repair.wakeAt ?? Infinity);
+  return { by, ...judged, ...restoration, ...repair, ...(wakeAt === Infinity ? {} : { wakeAt }) };
 }
 
 /** It may be installed at any time, and nothing else tells of it. */
@@ -165,10 +167,12 @@ interface Difference {
   readonly cause?: UpdateCause;
   /** The message for Events and the status. */
   readonly why: string;
+  /** The paths of all fields that another client changed. */
+  readonly fields?: readonly string[];
 }
 
 /** Returns the first difference between the live and the desired object, or undefined if there is none. */
-export function differenceIn(live: KubeObject, wanted: KubeObject): Difference | undefined {
+export function differenceIn(live: object, wanted: KubeObject): Difference | undefined {
   const found = firstDifference(withoutStatus(wanted), live);
   if (found === undefined) return undefined;
   if (found.path.includes(Annotation.applied)) return { cause: 'desiredState', why: 'what is wanted has changed' };
@@ -176,7 +180,10 @@ export function differenceIn(live: KubeObject, wanted: KubeObject): Difference |
     return { cause: 'ownershipMetadata', why: 'it bears no proof of this operator yet' };
   if (Object.keys(keptByOthers).some((name) => found.path.endsWith(name)))
     return { cause: 'ownershipMetadata', why: 'other tools might delete it' };
-  return { why: `${found.path} was ${found.found}, wanted ${found.wanted}` };
+  return {
+    why: `${found.path} was ${found.found}, wanted ${found.wanted}`,
+    fields: differentPaths(withoutStatus(wanted), live),
+  };
 }
 
 function withoutStatus(object: KubeObject): KubeObject {

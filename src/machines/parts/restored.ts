@@ -3,6 +3,7 @@ import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts'
 import { Annotation, ForeignLabel } from '../engine/annotations.ts';
 import type { Due, Finding } from '../engine/child.ts';
 import type { Scope } from '../engine/scope.ts';
+import { repairBackoff } from './repair-backoff.ts';
 import { whoseSpec } from './whose-field.ts';
 
 const compared = new WeakMap<KubeObject, { readonly wanted: string; readonly additions: Additions | undefined }>();
@@ -42,13 +43,6 @@ function whoseObject(wanted: KubeObject, spec: Whose = {}): Whose {
 /** From so many times in a row a person is told that somebody does not give in. */
 const stalledFrom = 2;
 
-const day = 86_400_000;
-
-/** 10 s, 1 min, 6 min, 36 min … a day after the first, second, third … time. */
-function pauseAfter(times: number): number {
-  return Math.min(10_000 * 6 ** (times - 1), day);
-}
-
 /**
  * Takes away what others have added: at once, and then ever more seldom. A tool that puts it back each time would
  * otherwise restart Pods without end; how often it was done stands on the object itself.
@@ -57,10 +51,18 @@ export function restored<Spec>(
   scope: Scope<Spec>,
   type: ResourceType,
   live: KubeObject,
-  { found, patch }: Additions,
+  { found, fields, patch }: Omit<Additions, 'patched'>,
 ): Partial<Finding> {
   const what = found.join(', ').slice(0, 300);
-  const due = { verb: 'patch', type, ref: refOf(live), patch, repairs: true, why: `${what}: taken away` } as const;
+  const due = {
+    verb: 'patch',
+    type,
+    ref: refOf(live),
+    patch,
+    fields,
+    repairs: true,
+    why: `${what}: taken away`,
+  } as const;
   return inTurn(scope, live, due, `${what}: somebody has put it back`);
 }
 
@@ -89,12 +91,7 @@ export function undone<Spec>(
 type Repair = Extract<Due, { verb: 'apply' | 'patch' }>;
 
 function inTurn<Spec>(scope: Scope<Spec>, live: KubeObject, due: Repair, what: string): Partial<Finding> {
-  const [count = '', at = ''] = (live.metadata.annotations?.[Annotation.restored] ?? '').split(' ');
-  const last = Date.parse(at);
-  // Anybody can write it: a time to come counts for nothing.
-  const isInARow = /^[1-9][0-9]?$/.test(count) && last <= scope.now && scope.now - last < 2 * day;
-  const times = isInARow ? Number(count) : 0;
-  const next = times === 0 ? scope.now : last + pauseAfter(times);
+  const { times, next, annotation } = repairBackoff(scope, live, due.fields ?? []);
   if (next > scope.now) {
     const name = `${scope.namespace} ${live.kind.toLowerCase()}/${live.metadata.name}`;
     return {
@@ -108,8 +105,7 @@ function inTurn<Spec>(scope: Scope<Spec>, live: KubeObject, due: Repair, what: s
       wakeAt: next,
     };
   }
-  const mark = { [Annotation.restored]: `${Math.min(times + 1, 99)} ${new Date(scope.now).toISOString()}` };
-  return { due: marked(due, live, mark) };
+  return { due: marked(due, live, { [Annotation.restored]: annotation }) };
 }
 
 function marked(due: Repair, live: KubeObject, mark: Readonly<Record<string, string>>): Due {

@@ -33,7 +33,7 @@ import type { Whose } from '../../kube/additions.ts';
 const theirs: Whose = {};
 /** Nobody else's: what they put there goes. */
 const ours: Whose = { isOurs: true };
-/** Nor may anything be added inside. */
+/** Nor may anything be added inside. Use it only for values in which the API server sets no defaults. */
 const whole: Whose = { isOurs: true, isWhole: true };
 
 type Fields<T> = Readonly<Record<keyof T, Whose>>;
@@ -222,8 +222,8 @@ const podSpec = part<V1PodSpec>({
 /** Annotations are how a restart is asked for, and how other tools leave their marks. */
 const template = part<V1PodTemplateSpec>({ metadata: theirs, spec: podSpec });
 
-/** Of a strategy that we choose nothing of another one may be left. */
-const strategy = <T>(fields: Fields<T>): Whose => ({ isWhole: true, fields });
+/** Do not use `whole` for a strategy: the API server defaults the parameters that the operator omits. */
+const strategy = <T>(fields: Fields<T>): Whose => ({ discriminator: 'type', fields });
 
 /** By the kind of a child. What is not here has no field that others may write and that decides anything. */
 export const whoseSpec: Readonly<Record<string, Whose>> = {

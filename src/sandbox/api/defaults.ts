@@ -1,7 +1,7 @@
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { isRecord, type JsonObject } from '../json.ts';
 import { each, fill, within } from './fill.ts';
-import { templateWithDefaults, podSpecWithDefaults } from './pod-defaults.ts';
+import { podWithDefaults, templateWithDefaults, withCanonicalResources } from './pod-defaults.ts';
 
 /**
  * What the API server fills in on every write of a built-in kind. Returns `object` itself when nothing is missing.
@@ -20,8 +20,8 @@ const DEFAULTS: Readonly<Record<string, (object: JsonObject) => JsonObject>> = {
   'Secret.': (secret) => fill(foldStringData(secret), { type: 'Opaque' }),
   'Service.': inSpec(service),
   'Namespace.': (namespace) => within(namespace, 'metadata', namespaceLabels),
-  'Pod.': inSpec((spec) => fill(podSpecWithDefaults(spec), { enableServiceLinks: true })),
-  'PersistentVolumeClaim.': inSpec((spec) => fill(spec, { volumeMode: 'Filesystem' })),
+  'Pod.': inSpec(podWithDefaults),
+  'PersistentVolumeClaim.': inSpec(claim),
   'Deployment.apps': inSpec((spec) =>
     inTemplate(
       within(
@@ -122,7 +122,11 @@ export const TEMPLATE_GENERATION = 'deprecated.daemonset.template.generation';
 
 function claimTemplate(template: JsonObject): JsonObject {
   const typed = fill(template, { apiVersion: 'v1', kind: 'PersistentVolumeClaim', status: { phase: 'Pending' } });
-  return within(typed, 'spec', (spec) => fill(spec, { volumeMode: 'Filesystem' }));
+  return within(typed, 'spec', claim);
+}
+
+function claim(spec: JsonObject): JsonObject {
+  return withCanonicalResources(fill(spec, { volumeMode: 'Filesystem' }));
 }
 
 function job(spec: JsonObject): JsonObject {

@@ -1,4 +1,5 @@
 import { isRecord, type JsonObject } from '../json.ts';
+import { canonicalQuantity } from '../schema/quantity.ts';
 import { each, fill, within } from './fill.ts';
 
 /** The API server's defaults of a Pod template. */
@@ -6,7 +7,23 @@ export function templateWithDefaults(template: JsonObject): JsonObject {
   return within(template, 'spec', podSpecWithDefaults);
 }
 
-export function podSpecWithDefaults(spec: JsonObject): JsonObject {
+/** Only a Pod gets its missing requests from its limits. A template does not. */
+export function podWithDefaults(spec: JsonObject): JsonObject {
+  const withRequests = (record: JsonObject): JsonObject => within(record, 'resources', requestsFromLimits);
+  const filled = fill(podSpecWithDefaults(spec), { enableServiceLinks: true });
+  return each(each(filled, 'containers', withRequests), 'initContainers', withRequests);
+}
+
+/** Rewrites the requests and limits of a container or a PersistentVolumeClaim in canonical form. */
+export function withCanonicalResources(record: JsonObject): JsonObject {
+  const canonical = (list: JsonObject): JsonObject => {
+    const entries = Object.entries(list).map(([name, value]) => [name, canonicalQuantity(String(value))] as const);
+    return entries.every(([name, value]) => list[name] === value) ? list : Object.fromEntries(entries);
+  };
+  return within(record, 'resources', (both) => within(within(both, 'requests', canonical), 'limits', canonical));
+}
+
+function podSpecWithDefaults(spec: JsonObject): JsonObject {
   const account = spec['serviceAccountName'] ?? spec['serviceAccount'];
   const filled = fill(spec, {
     restartPolicy: 'Always',
@@ -20,17 +37,22 @@ export function podSpecWithDefaults(spec: JsonObject): JsonObject {
 }
 
 function container(record: JsonObject): JsonObject {
-  let filled = fill(record, {
+  let filled = fill(withoutEmptyLists(record), {
     terminationMessagePath: '/dev/termination-log',
     terminationMessagePolicy: 'File',
     imagePullPolicy: isLatest(String(record['image'] ?? '')) ? 'Always' : 'IfNotPresent',
     resources: {},
   });
-  filled = within(filled, 'resources', requestsFromLimits);
+  filled = withCanonicalResources(filled);
   filled = each(filled, 'ports', (port) => fill(port, { protocol: 'TCP' }));
   filled = each(filled, 'env', variable);
   for (const name of ['readinessProbe', 'startupProbe', 'livenessProbe']) filled = within(filled, name, probe);
   return filled;
+}
+
+function withoutEmptyLists(record: JsonObject): JsonObject {
+  const entries = Object.entries(record).filter(([, value]) => !Array.isArray(value) || value.length > 0);
+  return entries.length === Object.keys(record).length ? record : Object.fromEntries(entries);
 }
 
 function isLatest(image: string): boolean {

@@ -19,6 +19,27 @@ export function parseQuantity(text: string): bigint | QuantityError {
   return sign === '-' ? -value : value;
 }
 
+/**
+ * Returns a quantity of a resource list as the API server stores it: rounded up to 1m, with the largest suffix of the same
+ * family that needs no fraction. Returns an invalid quantity unchanged. Source: `Quantity.CanonicalizeBytes` in
+ * k8s.io/apimachinery.
+ */
+export function canonicalQuantity(text: string): string {
+  const billionths = parseQuantity(text);
+  if (typeof billionths !== 'bigint' || billionths < 0n) return text;
+  let value = roundUp(billionths, 1_000_000n);
+  if (value === 0n) return '0';
+  if (text.endsWith('i') && value % 1000n === 0n && value >= 1_024_000n) {
+    const bytes = value / 1000n;
+    const [suffix = '', power = 0] = [...BINARY].findLast(([, bits]) => bytes % (1n << BigInt(bits)) === 0n) ?? [];
+    return `${bytes >> BigInt(power)}${suffix}`;
+  }
+  let exponent = -3;
+  for (; value % 1000n === 0n; value /= 1000n) exponent += 3;
+  if (/[eE][+-]?[0-9]+$/.test(text)) return exponent === 0 ? `${value}` : `${value}e${exponent}`;
+  return `${value}${[...DECIMAL].find(([, power]) => power === exponent)?.[0] ?? ''}`;
+}
+
 /** What is wrong with it, in the server's words. */
 export type QuantityError = { readonly says: string };
 

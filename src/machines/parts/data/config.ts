@@ -53,6 +53,7 @@ export function configFiles<Spec>(part: {
       const as = isSameTerm(written, found) ? {} : { differs: 'its data was changed by somebody else' };
       const additions = {
         found: more.map(([key]) => `the key '${key}' was added`),
+        fields: more.map(([key]) => `data.${key}`),
         patch: { data: Object.fromEntries(more.map(([key]) => [key, null])) },
       };
       const isOurs = more.length === 0 || !isLastApplied(live, { object });

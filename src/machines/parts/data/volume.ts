@@ -1,5 +1,5 @@
 import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
-import { quantityValue } from '../../../kube/quantity.ts';
+import { storedMillis } from '../../../kube/quantity.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import type { Child, Due, Finding } from '../../engine/child.ts';
 import { conflictWith, controllerOf, hasOwn, metadataPatch, objectFor } from '../../engine/ownership.ts';
@@ -200,7 +200,7 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, part: VolumePart<Spe
   }
   const uid = live.metadata.uid ?? '';
   const asked = requestOf(live);
-  const wish = quantityValue(storage.size) ?? 0;
+  const wish = storedMillis(storage.size) ?? 0n;
   const difference = differenceIn(live, object);
   const additions = additionsIn(live, object);
   const patch =
@@ -215,7 +215,7 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, part: VolumePart<Spe
         } as const);
   const repair = undone(scope, child.type, live, additions, patch);
   const due: Due | undefined =
-    wish > (quantityValue(asked) ?? 0)
+    wish > (storedMillis(asked) ?? 0n)
       ? {
           verb: 'patch',
           type: Builtin.PersistentVolumeClaim,

@@ -1,5 +1,5 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { quantityValue } from '../../../kube/quantity.ts';
+import { storedMillis } from '../../../kube/quantity.ts';
 import { Annotation, Label, MANAGED_BY } from '../../engine/annotations.ts';
 import type { Child, Due, Finding } from '../../engine/child.ts';
 import { selectorFor } from '../../engine/ownership.ts';
@@ -166,7 +166,7 @@ function remade(live: KubeObject, size: Quantity, areMembers: boolean): Due | un
   const { volumeClaimTemplates: templates = [], podManagementPolicy: policy } = (live['spec'] ?? {}) as SetSpec;
   const now = templates[0]?.spec?.resources?.requests?.storage;
   const why =
-    now !== undefined && quantityValue(now) !== quantityValue(size)
+    now !== undefined && storedMillis(now) !== storedMillis(size)
       ? `its claim template asks for ${now}, wanted ${size}`
       : areMembers && policy !== 'Parallel'
         ? 'it makes one Pod after the other, and members of a cluster wait for each other'

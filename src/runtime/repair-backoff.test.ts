@@ -1,0 +1,84 @@
+import { isDeepStrictEqual } from 'node:util';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { at } from '../../test/scenarios/bench.ts';
+import { conditionOf, namespace, readyCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { Builtin } from '../kube/object.ts';
+
+let cloud: TestCloud;
+let operator: { kill(): void };
+
+beforeEach(async () => {
+  cloud = await readyCloud([['Memcached', 'memcached']]);
+  operator = await cloud.start();
+});
+afterEach(() => {
+  operator.kill();
+  cloud.world.stop();
+});
+
+const liveSpec = () => cloud.get(Builtin.Deployment, 'memcached')?.['spec'];
+const inPod = (spec: object) => ({ template: { spec } });
+const inContainer = (fields: object) =>
+  inPod({ containers: [{ ...(at(liveSpec(), 'template.spec.containers.0') as object), ...fields }] });
+
+/** Patches the spec of the Deployment. Returns whether the operator reverts the change within one second. */
+async function isRevertedImmediately(spec: object): Promise<boolean> {
+  const desired = liveSpec();
+  await cloud.admin.mergePatch(Builtin.Deployment, { namespace, name: 'memcached' }, { spec });
+  return cloud.clock.until(() => isDeepStrictEqual(liveSpec(), desired), 1000);
+}
+
+/** Acts as a controller that makes a change once per second. Returns how often the operator reverted it. */
+async function fight(seconds: number, change: (second: number) => object): Promise<number> {
+  const desired = liveSpec();
+  let repairs = 0;
+  for (let second = 0; second < seconds; second++) {
+    await cloud.admin.mergePatch(Builtin.Deployment, { namespace, name: 'memcached' }, { spec: change(second) });
+    await cloud.clock.advance(1000);
+    if (isDeepStrictEqual(liveSpec(), desired)) repairs++;
+  }
+  return repairs;
+}
+
+it('repairs a scale to zero immediately after unrelated changes to the same object', async () => {
+  expect(await isRevertedImmediately(inContainer({ command: ['sleep'] }))).toBe(true);
+  expect(await isRevertedImmediately(inContainer({ image: 'example.com/other:1' }))).toBe(true);
+  expect(await isRevertedImmediately(inPod({ hostPID: true }))).toBe(true);
+  expect(await isRevertedImmediately({ replicas: 0 })).toBe(true);
+});
+
+it('forgets a conflict two hours after its back-off has ended', async () => {
+  expect(await fight(20, () => ({ replicas: 0 }))).toBe(2);
+  await cloud.clock.until(() => at(liveSpec(), 'replicas') === 1);
+  // Stopping the operator makes the idle period cheap to simulate.
+  operator.kill();
+  await cloud.clock.advance(2.5 * 3_600_000);
+  operator = await cloud.start();
+  await cloud.clock.advance(30_000);
+  expect(await fight(20, () => ({ replicas: 0 }))).toBe(2);
+});
+
+it('backs off from a controller that keeps changing one field to different values', async () => {
+  expect(await fight(100, (second) => ({ replicas: 2 + (second % 3) }))).toBe(3);
+  expect(conditionOf(cloud.cr('Memcached', 'memcached'), 'Stalled')).toMatchObject({
+    status: 'True',
+    reason: 'Overridden',
+  });
+});
+
+it('backs off from a controller that changes a different field each time', async () => {
+  // Eight repairs have their own counter. The remaining ones share a counter, which allows three in this period.
+  const containers = at(liveSpec(), 'template.spec.containers') as object[];
+  const addSidecar = (second: number) =>
+    inPod({ containers: [...containers, { name: `sidecar-${second}`, image: 'a:1' }] });
+  expect(await fight(100, addSidecar)).toBe(11);
+});
+
+it.each([
+  { conflict: 'changed', change: () => inContainer({ image: 'example.com/other:1' }) },
+  { conflict: 'added', change: () => inPod({ hostPID: true }) },
+])('repairs a scale to zero immediately during a back-off for another $conflict field', async ({ change }) => {
+  expect(await fight(20, change)).toBe(2);
+  await cloud.admin.mergePatch(Builtin.Deployment, { namespace, name: 'memcached' }, { spec: { replicas: 0 } });
+  expect(await cloud.clock.until(() => at(liveSpec(), 'replicas') === 1, 1000)).toBe(true);
+});

@@ -1,0 +1,105 @@
+import { ApiError } from '../../src/kube/errors.ts';
+import { admitCustom } from '../../src/sandbox/schema/custom.ts';
+import { definitionOf, kindOf, resourceOf } from './refusals.ts';
+import { type Schema, schemaOf } from './refusals/places.ts';
+
+type Spec = Readonly<Record<string, unknown>>;
+
+/** One value of one field. A `0` in the path selects the first item of a list. */
+interface Assignment {
+  readonly path: readonly (string | 0)[];
+  readonly value: unknown;
+}
+
+/** The API server rewrites most of these: it changes the unit, rounds up to 1m, or caps the value at 2^63-1. */
+const QUANTITIES = [0, 2, '0.5', '1500m', '1e3', '0.0001', 1_073_741_824, '1024Mi', '1.1Gi', '1.0001Mi', '1e9', '16Ei'];
+
+/** Percentages of replica counts and quorums change their rounding at small numbers. */
+const SMALL_INTEGERS = [1, 2, 3, 4, 5];
+
+/** The other fields that an object needs to be valid, by the name of the object. */
+const INITIAL_VALUES: Readonly<Record<string, (schema: Schema) => unknown>> = {
+  tls: () => ({ caSecretName: 'ca' }),
+  public: () => ({ domains: ['cloud.example.org'] }),
+  gateway: () => ({ name: 'public' }),
+  tolerations: () => [{ key: 'dedicated', effect: 'NoExecute' }],
+  extraConfig: ({ items }) => [
+    { file: items?.properties?.['file']?.enum?.[0], section: 'custom', key: 'option', value: 'true' },
+  ],
+};
+
+/**
+ * Returns a few valid specs that together set every numeric, quantity, Boolean and enum field in the CRD of a kind to
+ * each of its test values. Values that the CRD rejects are omitted.
+ *
+ * @throws If the CRD rejects all test values of a field.
+ */
+export function specsCoveringAllFields(kind: string): Spec[] {
+  const schema = schemaOf(definitionOf(kind)).properties?.['spec'] ?? {};
+  const all = assignmentsIn(schema, []);
+  const covered = new Set<Assignment>();
+  const specs: Spec[] = [];
+  for (;;) {
+    let spec = (kindOf({ kind }).declaration.minimal ?? {}) as Spec;
+    const assignedFields = new Set<string>();
+    const assignAll = (candidates: readonly Assignment[]): void => {
+      for (const assignment of candidates) {
+        if (assignedFields.has(fieldOf(assignment))) continue;
+        const next = withValue(spec, schema, assignment) as Spec;
+        if (!isValid(kind, next)) continue;
+        spec = next;
+        assignedFields.add(fieldOf(assignment));
+        covered.add(assignment);
+      }
+    };
+    const remaining = () => all.filter((assignment) => !covered.has(assignment));
+    const coveredBefore = covered.size;
+    assignAll(remaining());
+    // Some values depend on another field. For example, 3 replicas require clustering, and a port requires a Service.
+    assignAll(all.filter(({ value }) => value === true || value === 'HA' || value === 'fake' || value === 'NodePort'));
+    assignAll(remaining());
+    if (covered.size === coveredBefore) break;
+    specs.push(spec);
+  }
+  const coveredFields = new Set([...covered].map(fieldOf));
+  const missing = new Set(all.map(fieldOf).filter((field) => !coveredFields.has(field)));
+  if (missing.size > 0)
+    throw new Error(`${kind} rejects all test values of ${[...missing].join(', ')}. Extend INITIAL_VALUES.`);
+  return specs;
+}
+
+function fieldOf({ path }: Assignment): string {
+  return path.join('.');
+}
+
+function assignmentsIn(schema: Schema, path: Assignment['path']): Assignment[] {
+  if (schema.items !== undefined) return assignmentsIn(schema.items, [...path, 0]);
+  if (schema.properties === undefined) return valuesOf(schema).map((value) => ({ path, value }));
+  return Object.entries(schema.properties).flatMap(([name, property]) => assignmentsIn(property, [...path, name]));
+}
+
+function valuesOf(schema: Schema): readonly unknown[] {
+  if ('x-kubernetes-int-or-string' in schema) return QUANTITIES;
+  if (schema.type === 'boolean') return [false, true];
+  const { minimum, maximum } = schema;
+  if (minimum === undefined || maximum === undefined) return schema.enum ?? [];
+  return [minimum, ...SMALL_INTEGERS.filter((value) => minimum < value && value < maximum), maximum];
+}
+
+function withValue(current: unknown, schema: Schema, { path: [name, ...path], value }: Assignment): unknown {
+  if (name === undefined) return value;
+  if (name === 0) return [withValue((current as unknown[] | undefined)?.[0], schema.items ?? {}, { path, value })];
+  const property = schema.properties?.[name] ?? {};
+  const inner = (current as Spec | undefined)?.[name] ?? INITIAL_VALUES[name]?.(property);
+  return { ...(current as Spec | undefined), [name]: withValue(inner, property, { path, value }) };
+}
+
+function isValid(kind: string, spec: Spec): boolean {
+  try {
+    admitCustom(definitionOf(kind), kindOf({ kind }).type, resourceOf({ kind, spec }), undefined);
+    return true;
+  } catch (error) {
+    if (error instanceof ApiError && error.reason === 'Invalid') return false;
+    throw error;
+  }
+}

@@ -1,0 +1,142 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { KubeClient } from '../../src/kube/client.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
+import { Annotation, ForeignLabel } from '../../src/machines/engine/annotations.ts';
+import { defineKind, type Kind } from '../../src/machines/engine/kind.ts';
+import { defaultSettings } from '../../src/machines/engine/settings.ts';
+import { kinds } from '../../src/machines/index.ts';
+import { at, Scene } from '../scenarios/bench.ts';
+import { anAuthority } from '../support/certificates.ts';
+import { conditionOf, isReady, type Manifest, namespace, readyCloud, withOther } from '../support/cloud.ts';
+import { apiBench } from './api-bench.ts';
+import { specsCoveringAllFields } from './field-values.ts';
+import { kindOf } from './refusals.ts';
+
+let bench: Awaited<ReturnType<typeof apiBench>>;
+
+beforeAll(async () => (bench = await apiBench()));
+afterAll(() => bench?.end());
+
+it('an API with 4 replicas becomes Ready', async () => {
+  const scene = new Scene(bench, await bench.namespace());
+  await scene.cloud({ keystone: { replicas: 4 } });
+  const deployment = await scene.need('Deployment', 'keystone-api');
+  expect(at(deployment, 'status.availableReplicas')).toBe(4);
+  expect(deployment.metadata.annotations).not.toHaveProperty([Annotation.restored]);
+});
+
+// Reconciling every spec on the real API server would take too long. Instead, the operator must find no drift in the
+// sandbox, and the real API server must store each applied object exactly as the sandbox does.
+it.each(kinds.map(({ type }) => type.kind))('%s › no field value causes false drift', async (kind) => {
+  const applied = new Map<string, AppliedObject>();
+  for (const spec of specsCoveringAllFields(kind)) {
+    const { objects, repairs } = await reconcileInSandbox(kind, spec);
+    expect.soft(repairs, JSON.stringify(spec)).toEqual([]);
+    for (const object of objects) applied.set(JSON.stringify([object.type.kind, object.desired['spec']]), object);
+  }
+  expect(applied.size).toBeGreaterThan(0);
+  for (const { type, desired, stored } of applied.values()) {
+    const { uid: _, resourceVersion: __, ...metadata } = desired.metadata;
+    const real = await bench.client.apply(type, { ...desired, metadata }, { dryRun: true });
+    expect.soft(comparableSpec(stored), `${type.kind}/${metadata.name}`).toEqual(comparableSpec(real));
+  }
+});
+
+interface AppliedObject {
+  readonly type: ResourceType;
+  readonly desired: KubeObject;
+  /** The response of the sandbox. */
+  readonly stored: KubeObject;
+}
+
+const nodes = [1, 2, 3, 4, 5].map((index) => ({ name: `node-${index}` }));
+
+/** Brings up a resource. Returns the objects that the operator applied, and the ones that it repaired or recreated. */
+async function reconcileInSandbox(kind: string, spec: object) {
+  const cloud = await readyCloud(dependenciesOf(kind), { nodes });
+  const { admin, clock, world } = cloud;
+  const labels = { [ForeignLabel.podSecurity]: 'privileged' };
+  await admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { labels } });
+  const status = { allocatable: { cpu: '1E', memory: '1e30', pods: '1k' } };
+  for (const { name } of nodes) await admin.mergePatch(Builtin.Node, { name }, { status }, { subresource: 'status' });
+  const { key, certificate } = anAuthority();
+  const stringData = { 'tls.key': key, 'tls.crt': certificate };
+  await admin.create(Builtin.Secret, {
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { namespace, name: 'ca' },
+    stringData,
+  });
+
+  const objects: AppliedObject[] = [];
+  const repairs = new Set<string>();
+  const client = world.client();
+  const record = <T extends KubeObject>(stored: T): T => {
+    if (stored.metadata.annotations?.[Annotation.restored] !== undefined)
+      repairs.add(`${stored.kind}/${stored.metadata.name}`);
+    return stored;
+  };
+  const recorder: Partial<KubeClient> = {
+    apply: async (type, desired, options) => {
+      const stored = await client.apply(type, desired, options);
+      // The operator never compares the spec of a Job. The real API server does not have the optional CRDs.
+      if ('spec' in desired && type !== Builtin.Job && type.isOptional !== true)
+        objects.push({ type, desired, stored });
+      return record(stored);
+    },
+    mergePatch: async (...request) => record(await client.mergePatch(...request)),
+    delete: (type, ref, options) => {
+      if (type === Builtin.StatefulSet) repairs.add(`${type.kind}/${ref.name}`);
+      return client.delete(type, ref, options);
+    },
+  };
+  const settings = { ...defaultSettings, allowPrivileged: true };
+  const operator = await cloud.start({
+    client: withOther(client, recorder),
+    settings,
+    kinds: withStubbedChildren(kind),
+  });
+
+  // Zero replicas would block the bring-up, and many replicas are slow. Both are applied afterwards, without Pods.
+  const initial: unknown = JSON.parse(JSON.stringify(spec), (name, value: unknown) =>
+    /replicas$/i.test(name) && (value === 0 || Number(value) > 5) ? undefined : value,
+  );
+  await cloud.apply(kind, 'test', initial as object);
+  const resource = () => cloud.cr(kind, 'test');
+  // The sandbox has no controller that makes the public endpoints of a control plane ready.
+  const isUp = () => isReady(resource()) || at(resource(), 'status.phase') === 'Ready';
+  await clock.until(() => isUp() || repairs.size > 0);
+  const message = `${JSON.stringify(spec)}: ${conditionOf(resource(), 'Ready')?.message}`;
+  expect(isUp() || repairs.size > 0, message).toBe(true);
+  world.stop();
+  await cloud.apply(kind, 'test', spec);
+  await clock.until(() => repairs.size > 0, 5000);
+  operator.kill();
+  return { objects, repairs: [...repairs] };
+}
+
+/** The resources of a control plane become Ready without creating anything, because their kinds have their own tests. */
+function withStubbedChildren(tested: string): readonly Kind[] {
+  const childTypes = kindOf({ kind: tested }).children.map(({ type }) => type);
+  const plan = { version: 1, steps: { Deployed: { about: 'Does nothing.', apply: [] } } };
+  return kinds.map((kind) => (childTypes.includes(kind.type) ? defineKind(kind.declaration, plan) : kind));
+}
+
+/** Returns the resources that a kind refers to by default, directly or indirectly. */
+function dependenciesOf(kind: string): Manifest[] {
+  const { declaration, plan } = kindOf({ kind });
+  const spec = declaration.spec.parse(declaration.minimal ?? {});
+  const manifests = Object.values(plan.uses ?? {}).flatMap((use): Manifest[] => {
+    const name = use.ref(spec);
+    const { shape } = kindOf(use).declaration.spec;
+    const dependency: Manifest = [use.kind, name ?? '', 'leastPrivilege' in shape ? { leastPrivilege: true } : {}];
+    return name === undefined ? [] : [...dependenciesOf(use.kind), dependency];
+  });
+  return [...new Map(manifests.map((manifest) => [manifest[0], manifest])).values()];
+}
+
+/** Omits the addresses and ports that the API server allocates. */
+function comparableSpec({ spec }: KubeObject): unknown {
+  const allocated = ['clusterIP', 'clusterIPs', 'nodePort'];
+  return JSON.parse(JSON.stringify(spec), (name, value: unknown) => (allocated.includes(name) ? 'allocated' : value));
+}
