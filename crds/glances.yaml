@@ -289,6 +289,88 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: "write the name of a Secret in this namespace: a-z, 0-9, - and ., such as my-own"
+                    certificate:
+                      description: Subject, lifetime and key type of API certificates. A change reissues the certificates.
+                      type: object
+                      x-kubernetes-validations:
+                        - rule: "!has(self.renewBeforeHours) || (has(self.durationHours) && self.renewBeforeHours < self.durationHours) || (!has(self.durationHours) && self.renewBeforeHours < 2160)"
+                          message: renewBeforeHours must be less than durationHours, which defaults to 2160
+                      properties:
+                        commonName:
+                          description: Common name (CN) of the subject. Defaults to the DNS name of the API's Service, or to the Service name if the DNS name exceeds 64 characters.
+                          type: string
+                          minLength: 1
+                          maxLength: 64
+                        subject:
+                          description: Other attributes of the subject.
+                          type: object
+                          properties:
+                            organizations:
+                              description: Organizations (O) of the subject.
+                              minItems: 1
+                              maxItems: 4
+                              type: array
+                              items:
+                                type: string
+                                minLength: 1
+                                maxLength: 64
+                            organizationalUnits:
+                              description: Organizational units (OU) of the subject.
+                              minItems: 1
+                              maxItems: 4
+                              type: array
+                              items:
+                                type: string
+                                minLength: 1
+                                maxLength: 64
+                            countries:
+                              description: Countries (C) of the subject.
+                              minItems: 1
+                              maxItems: 4
+                              type: array
+                              items:
+                                type: string
+                                maxLength: 2
+                                x-kubernetes-validations:
+                                  - rule: self.matches(r'^[A-Z]{2}$')
+                                    message: a country must be a two-letter code, such as DE
+                            provinces:
+                              description: States or provinces (ST) of the subject.
+                              minItems: 1
+                              maxItems: 4
+                              type: array
+                              items:
+                                type: string
+                                minLength: 1
+                                maxLength: 64
+                            localities:
+                              description: Localities (L) of the subject.
+                              minItems: 1
+                              maxItems: 4
+                              type: array
+                              items:
+                                type: string
+                                minLength: 1
+                                maxLength: 64
+                        durationHours:
+                          description: Lifetime in hours. A certificate never outlives its CA, and an issuer can shorten the lifetime. Defaults to 2160 (90 days).
+                          type: integer
+                          minimum: 1
+                          maximum: 87600
+                        renewBeforeHours:
+                          description: How many hours before its expiry the certificate is renewed. Must be less than durationHours. Defaults to a third of the lifetime.
+                          type: integer
+                          minimum: 1
+                          maximum: 87599
+                        keyType:
+                          description: Algorithm and size of the private key. Defaults to ECDSA-P256, or to cert-manager's default with issuerRef.
+                          type: string
+                          enum:
+                            - ECDSA-P256
+                            - ECDSA-P384
+                            - RSA-2048
+                            - RSA-3072
+                            - RSA-4096
                     caBundle:
                       description: "Authorities that it trusts, as all do who call it. A new certificate by any other waits. Default: it trusts who has signed its own, and takes any."
                       type: string

@@ -1,109 +1,102 @@
 import { execFileSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { connect, createServer, type TLSSocket } from 'node:tls';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
-import { seeded } from '../sandbox/test-world.ts';
+import { afterAll, describe, expect, it } from 'vitest';
 import { TerminalError } from '../kube/errors.ts';
-import { certificateFor, signingKey } from './certificate.ts';
+import type { CertificateRequest, KeyType } from '../machines/engine/certificates.ts';
+import { seeded } from '../sandbox/test-world.ts';
+import { issueCertificate, signingKey, type Authority } from './certificate.ts';
 
-const seededRandom = seeded();
+const random = seeded();
+const validity = { notBefore: Date.UTC(2020, 0, 1), notAfter: Date.UTC(2060, 0, 1) };
+const leafRequest = { usage: 'server', subject: { commonName: 'db' }, dnsNames: ['db.ns.svc'], ...validity } as const;
 
-function made() {
-  const key = signingKey(seededRandom);
-  const [ca, cert] = [certificateFor(key, 'authority', seededRandom), certificateFor(key, 'member', seededRandom)];
-  return { key, ca, cert };
+const folder = mkdtempSync(join(tmpdir(), 'certificates-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+const openssl = (...args: string[]) => execFileSync('openssl', args, { cwd: folder, encoding: 'utf8', stdio: 'pipe' });
+
+async function builtInCA(source = random): Promise<Authority> {
+  const key = signingKey(source);
+  return {
+    key,
+    certificate: await issueCertificate(key, { usage: 'ca', subject: { commonName: 'ca' }, ...validity }, source),
+  };
 }
 
-/** What becomes of a connection between two that show these, and trust those. */
-async function meeting(server: ReturnType<typeof made>, client: ReturnType<typeof made>): Promise<string> {
-  const secured = createServer({ ...server, requestCert: true, rejectUnauthorized: true });
-  const met = new Promise<string>((resolve) => {
-    secured.on('secureConnection', (socket: TLSSocket) => resolve(socket.authorized ? 'met' : 'stranger'));
-    secured.on('tlsClientError', (error) => resolve(error.message));
-  });
-  await new Promise<void>((resolve) => secured.listen(0, '127.0.0.1', resolve));
-  const { port } = secured.address() as AddressInfo;
-  const socket = connect({ ...client, port, checkServerIdentity: () => undefined });
-  socket.on('error', () => undefined);
-  const answer = await met;
-  socket.destroy();
-  secured.close();
-  return answer;
+function userCA(...keyOptions: string[]): Authority {
+  const request = ['req', '-x509', '-nodes', '-utf8', '-keyout', 'user.key', '-out', 'user.crt'];
+  openssl(...request, '-subj', '/C=DE/O=Größe/CN=a cloud', '-addext', 'keyUsage=critical,keyCertSign', ...keyOptions);
+  const read = (file: string): string => readFileSync(join(folder, file), 'utf8');
+  return { certificate: read('user.crt'), key: read('user.key') };
 }
 
-describe('a certificate of members', () => {
-  it('is signed by an authority of its own, belongs to the key, and has no end', () => {
-    const { key, ca, cert } = made();
-    const [authority, member] = [ca, cert].map((text) => new X509Certificate(text)) as [
-      X509Certificate,
-      X509Certificate,
-    ];
-    expect(authority).toMatchObject({ ca: true, subject: 'CN=authority' });
-    expect(member).toMatchObject({ ca: false, subject: 'CN=member' });
-    expect(member.checkIssued(authority)).toBe(true);
-    expect(member.verify(authority.publicKey)).toBe(true);
-    expect(member.checkPrivateKey(createPrivateKey(key))).toBe(true);
-    expect(member.validToDate.getUTCFullYear()).toBe(9999);
+function issue(ca: Authority, request: Partial<CertificateRequest> = {}): Promise<string> {
+  return issueCertificate(signingKey(random), { ...leafRequest, ...request }, random, ca);
+}
+
+/** Throws if OpenSSL rejects the certificate in strict mode. */
+function verify(certificate: string, ca: Authority, ...options: string[]): void {
+  writeFileSync(join(folder, 'ca.crt'), ca.certificate);
+  writeFileSync(join(folder, 'tls.crt'), certificate);
+  openssl('verify', '-x509_strict', '-CAfile', 'ca.crt', ...options, 'tls.crt');
+}
+
+describe('issueCertificate', () => {
+  it('writes the requested subject, names and validity period', async () => {
+    const subject = { commonName: '#db', organizations: ['"A"', 'Größe'], countries: ['DE'] };
+    const read = new X509Certificate(await issue(await builtInCA(), { subject }));
+    expect(read.toLegacyObject().subject).toEqual({ C: 'DE', O: ['"A"', 'Größe'], CN: '#db' });
+    expect(read).toMatchObject({ ca: false, issuer: 'CN=ca', subjectAltName: 'DNS:db.ns.svc' });
+    expect([read.validFromDate, read.validToDate].map(Number)).toEqual([validity.notBefore, validity.notAfter]);
   });
 
-  it('is good for its names', () => {
-    const cert = certificateFor(signingKey(seededRandom), 'member', seededRandom, ['db.cloud.svc', 'a.example']);
-    const read = new X509Certificate(cert);
-    expect(read.subjectAltName).toBe('DNS:db.cloud.svc, DNS:a.example');
-    expect([read.checkHost('db.cloud.svc'), read.checkHost('other.cloud.svc')]).toEqual(['db.cloud.svc', undefined]);
-  });
-
-  it('is read whatever its random bytes are', () => {
-    for (let seed = 0; seed < 200; seed++) {
-      const random = seeded(seed);
-      const read = new X509Certificate(certificateFor(signingKey(random), 'member', random));
-      expect(read.serialNumber).toMatch(/^[4-7][0-9A-F]{31}$/);
-    }
+  it('allows client authentication only for peer certificates', async () => {
+    const ca = await builtInCA();
+    const [server, peer] = [await issue(ca), await issue(ca, { usage: 'peer' })];
+    verify(server, ca, '-purpose', 'sslserver');
+    verify(peer, ca, '-purpose', 'sslserver');
+    verify(peer, ca, '-purpose', 'sslclient');
+    expect(() => verify(server, ca, '-purpose', 'sslclient')).toThrow('purpose');
   });
 
   it.each([
-    { what: 'RSA', make: ['-newkey', 'rsa:2048'] },
-    { what: 'an elliptic curve', make: ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256'] },
-    { what: 'Ed25519', make: ['-newkey', 'ed25519'] },
-  ])('is signed by an authority of $what that a person has, and found good by OpenSSL', ({ make }) => {
-    const folder = mkdtempSync(join(tmpdir(), 'authority-'));
-    const openssl = (...args: string[]) =>
-      execFileSync('openssl', args, { cwd: folder, encoding: 'utf8', stdio: 'pipe' });
-    const request = [
-      'req',
-      '-x509',
-      '-nodes',
-      '-keyout',
-      'ca.key',
-      '-out',
-      'ca.crt',
-      '-subj',
-      '/O=Größe/CN=a cloud',
-      '-addext',
-      'keyUsage=critical,keyCertSign',
-    ];
-    openssl(...request, ...make);
-    const read = (file: string): string => readFileSync(join(folder, file), 'utf8');
-    const by = { certificate: read('ca.crt'), key: read('ca.key') };
-    const cert = certificateFor(signingKey(seededRandom), 'member', seededRandom, ['a.ns.svc'], by);
-    writeFileSync(join(folder, 'tls.crt'), cert);
-    const strictly = ['verify', '-x509_strict', '-CAfile', 'ca.crt', '-verify_hostname'];
-    expect(openssl(...strictly, 'a.ns.svc', 'tls.crt')).toBe('tls.crt: OK\n');
-    expect(() => openssl(...strictly, 'b.ns.svc', 'tls.crt')).toThrow('hostname mismatch');
-    const stranger = { ...by, key: signingKey(seededRandom) };
-    // Only the key differs from the call that succeeded above.
-    expect(() => certificateFor(stranger.key, 'member', seededRandom, [], stranger)).toThrow(TerminalError);
-    expect(() => certificateFor(by.key, 'member', seededRandom, [], { ...by, certificate: cert })).toThrow('CA:TRUE');
-    rmSync(folder, { recursive: true });
+    ['ECDSA-P256', { namedCurve: 'prime256v1' }],
+    ['ECDSA-P384', { namedCurve: 'secp384r1' }],
+    ['RSA-2048', { modulusLength: 2048 }],
+  ] as [KeyType, object][])('issues a certificate for a key of type %s', async (type, details) => {
+    const [ca, key] = [await builtInCA(), signingKey(random, type)];
+    const certificate = await issueCertificate(key, leafRequest, random, ca);
+    verify(certificate, ca, '-purpose', 'sslserver');
+    const read = new X509Certificate(certificate);
+    expect(read.publicKey.asymmetricKeyDetails).toMatchObject(details);
+    expect(read.checkPrivateKey(createPrivateKey(key))).toBe(true);
   });
 
-  it('lets in who has it, and no other', async () => {
-    const [ours, other] = [made(), made()];
-    expect(await meeting(ours, ours)).toBe('met');
-    expect(await meeting(ours, other)).not.toBe('met');
+  it.each([
+    ['RSA', ['-newkey', 'rsa:2048']],
+    ['P-256', ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256']],
+    ['P-521', ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-521']],
+    ['Ed25519', ['-newkey', 'ed25519']],
+  ])('signs with a user-provided %s CA', async (_, keyOptions) => {
+    const ca = userCA(...keyOptions);
+    const certificate = await issue(ca);
+    verify(certificate, ca, '-verify_hostname', 'db.ns.svc');
+    expect(() => verify(certificate, ca, '-verify_hostname', 'other.ns.svc')).toThrow('hostname mismatch');
+  });
+
+  it('rejects an issuer that cannot sign', async () => {
+    const ca = await builtInCA();
+    await expect(issue({ ...ca, key: signingKey(random) })).rejects.toThrow(TerminalError);
+    await expect(issue({ ...ca, certificate: await issue(ca) })).rejects.toThrow('CA:TRUE');
+    await expect(issue(userCA('-newkey', 'ed448'))).rejects.toThrow('ed448');
+  });
+
+  it('returns the same certificate for the same seed, without yielding to the event loop', async () => {
+    const first = await builtInCA(seeded(7));
+    const nextTurn = new Promise((resolve) => setImmediate(resolve));
+    expect(await Promise.race([builtInCA(seeded(7)), nextTurn])).toEqual(first);
   });
 });

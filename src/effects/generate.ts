@@ -13,7 +13,7 @@ export async function generate(due: Extract<Due, { verb: 'generate' }>, hands: H
   const { client, remember, signal } = hands;
   if (due.again && (await takeBack(Builtin.Secret, due.object, hands))) return 'skipped';
   const others = await othersOf(due.keys, due.object.metadata.namespace, hands);
-  const object = { ...due.object, type: 'Opaque', data: fresh(due.keys, hands.random, others) };
+  const object = { ...due.object, type: 'Opaque', data: await fresh(due.keys, hands.random, others) };
   try {
     remember(Builtin.Secret, await client.create(Builtin.Secret, object, { signal }));
     return 'done';

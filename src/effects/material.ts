@@ -1,6 +1,6 @@
 import type { Random } from '../kube/ports.ts';
 import type { Generator, Generators, Source } from '../machines/engine/child.ts';
-import { certificateFor, signingKey } from './certificate.ts';
+import { issueCertificate, signingKey } from './certificate.ts';
 
 const fernetBytes = 32;
 
@@ -18,14 +18,14 @@ export function othersFor(keys: Generators): readonly Source[] {
 }
 
 /** Fresh values for every key, base64 as a Secret's `data` has them. */
-export function fresh(keys: Generators, random: Random, others: Others = {}): Record<string, string> {
+export async function fresh(keys: Generators, random: Random, others: Others = {}): Promise<Record<string, string>> {
   const data: Record<string, string> = {};
   for (const [name, generator] of Object.entries(keys)) {
     if (generator.make === 'fernet') {
       // As `keystone-manage fernet_setup` leaves it: 0 is staged, 1 is the primary.
       data['0'] = base64(key(fernetBytes, random));
       data['1'] = base64(key(fernetBytes, random));
-    } else data[name] = base64(one(generator, data, random, others));
+    } else data[name] = base64(await one(generator, data, random, others));
   }
   return data;
 }
@@ -34,12 +34,12 @@ export function fresh(keys: Generators, random: Random, others: Others = {}): Re
  * The data after one rotation. A password or a key is another one; of fernet keys the staged one becomes the primary, a new one
  * is staged, and the oldest go, as `keystone-manage fernet_rotate` does it. Null takes a key away.
  */
-export function rotated(
+export async function rotated(
   keys: Generators,
   data: Readonly<Record<string, string>>,
   random: Random,
   others: Others = {},
-): Record<string, string | null> {
+): Promise<Record<string, string | null>> {
   const next: Record<string, string | null> = {};
   for (const [name, generator] of Object.entries(keys)) {
     if (generator.make === 'fernet') {
@@ -51,7 +51,7 @@ export function rotated(
       next['0'] = base64(key(fernetBytes, random));
       const old = numbers.filter((number) => number > 0).sort((a, b) => a - b);
       for (const number of old.slice(0, Math.max(0, old.length + 2 - generator.keep))) next[String(number)] = null;
-    } else next[name] = base64(one(generator, next, random, others));
+    } else next[name] = base64(await one(generator, next, random, others));
   }
   return next;
 }
@@ -62,23 +62,23 @@ function one(
   made: Readonly<Record<string, string | null>>,
   random: Random,
   others: Others,
-): string {
+): string | Promise<string> {
   switch (generator.make) {
     case 'password':
       return password(generator.length, random);
     case 'key':
       return key(generator.bytes, random);
     case 'signing key':
-      return signingKey(random, generator.curve);
+      return signingKey(random, generator.type);
     case 'text':
       return generator.text;
     case 'copy':
       return textOf(others[generator.of.name]?.[generator.key]);
     case 'certificate': {
-      const { of, as, names, by } = generator;
+      const { of, request, by } = generator;
       const signer = by === undefined ? undefined : (others[by.name] ?? {});
       const authority = signer && { certificate: textOf(signer['tls.crt']), key: textOf(signer['tls.key']) };
-      return certificateFor(textOf(made[of]), as, random, names, authority);
+      return issueCertificate(textOf(made[of]), request, random, authority);
     }
   }
 }

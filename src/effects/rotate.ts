@@ -26,7 +26,7 @@ export async function rotate(due: Extract<Due, { verb: 'rotate' }>, hands: Hands
   const others = await othersOf(due.keys, due.ref.namespace, hands);
   const patch = {
     metadata: { uid, resourceVersion, annotations: { [Annotation.rotatedAt]: due.at, ...nonce } },
-    data: rotated(due.keys, (live['data'] ?? {}) as Record<string, string>, random, others),
+    data: await rotated(due.keys, (live['data'] ?? {}) as Record<string, string>, random, others),
   };
   remember(Builtin.Secret, await client.mergePatch(Builtin.Secret, due.ref, patch, { signal }));
   return 'done';

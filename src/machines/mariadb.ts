@@ -113,7 +113,7 @@ export const mariadb = defineKind(
                 : `PersistentVolumeClaim/${name} holds a database that only it opens`;
             },
           }),
-          serverCertificate<Spec>(),
+          ...serverCertificate<Spec>(),
           configFiles<Spec>({ id: 'config', files }),
           ...galeraSecrets,
         ],

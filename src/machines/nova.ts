@@ -8,7 +8,7 @@ import { nodesStatus } from './engine/status/nodes.ts';
 import { applicationCredential } from './parts/access/application-credential.ts';
 import { brokerUser, brokerUserRemoval } from './parts/access/broker-user.ts';
 import { granted, revoked, secretFor, type Credential } from './parts/access/credential.ts';
-import { consoleProxy, consoleSecret, consoleService, vncPort } from './parts/openstack/consoles.ts';
+import { consoleProxy, consoleSecrets, consoleService, vncPort } from './parts/openstack/consoles.ts';
 import { novaRules, novaSpec as spec } from './parts/openstack/nova-spec.ts';
 import { acceptedData, onDatabase, trustedIdentity } from './parts/data/database.ts';
 import { upgradeCheckScript } from './parts/openstack/cell-scripts.ts';
@@ -176,7 +176,7 @@ export const nova = defineKind(
           messagingSecret<Spec>(),
           servicePassword<Spec>(),
           ...credentials.map(secretFor),
-          consoleSecret,
+          ...consoleSecrets,
           ...apiCertificate('api', 'metadata', 'novncproxy'),
           configFiles<Spec>({
             id: 'config',

@@ -17,7 +17,7 @@ import {
   type Database,
 } from './parts/data/raft.ts';
 import { northdLivenessCommand } from './parts/data/stale-clients.ts';
-import { transportSecret } from './parts/data/transport.ts';
+import { transportSecrets } from './parts/data/transport.ts';
 import { volumeOf } from './parts/data/volume.ts';
 import { counted, countOf, nodesStatusOf } from './parts/nodes/counted.ts';
 import { nodesStep } from './parts/nodes/node-part.ts';
@@ -206,7 +206,7 @@ export const ovnNetwork = defineKind(
         about: 'Both databases listen, and northd is active.',
         apply: [
           ingressPolicy<Spec>(),
-          transportSecret<Spec>(() => true),
+          ...transportSecrets<Spec>(() => true),
           ...databaseServer(north),
           ...databaseServer(south),
           budget<Spec>({ of: 'northd', replicas: (cr) => cr.northdReplicas }),

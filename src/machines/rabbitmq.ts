@@ -110,7 +110,7 @@ export const rabbitmq = defineKind(
             },
             rotate: { as: 'password', restarts: 'dependents', keys: ['password'] },
           }),
-          serverCertificate<Spec>(),
+          ...serverCertificate<Spec>(),
           configFiles<Spec>({ id: 'config', files }),
           ...brokerSecrets,
         ],

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { anAuthority } from '../support/certificates.ts';
 import { run } from './program.ts';
-import { certificate, Server } from './server.ts';
+import { Server } from './server.ts';
 
 let server: Server;
 beforeAll(async () => {
@@ -20,6 +21,6 @@ it('is spoken with clients that trust the authority of this server, and with no 
     code: 0,
     stdout: 'Ssl_version\tTLSv1.3\n',
   });
-  const other = await spoken(server.write('other.crt', certificate()['ca.crt'] ?? ''));
+  const other = await spoken(server.write('other.crt', (await anAuthority()).certificate));
   expect(other).toMatchObject({ code: 1, stderr: expect.stringContaining('TLS/SSL error') as string });
 });

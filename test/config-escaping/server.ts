@@ -4,9 +4,8 @@ import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { certificateFor, signingKey } from '../../src/effects/certificate.ts';
 import { mariadb } from '../../src/machines/mariadb.ts';
-import { systemRandom } from '../../src/runtime/system.ts';
+import { anAuthority, signedBy } from '../support/certificates.ts';
 import { run } from './program.ts';
 import { filesOf, type Given, type Place } from './written.ts';
 
@@ -125,15 +124,14 @@ export class Server {
 }
 
 export function rootOf(name: string, password: string): Given {
-  return { kind: mariadb, name, secrets: { [`${name}-root-password`]: { password }, [`${name}-tls`]: certificate() } };
+  return {
+    kind: mariadb,
+    name,
+    secrets: { [`${name}-root-password`]: { password }, [`${name}-tls`]: serverCertificate },
+  };
 }
 
-/** One of its own each time, as the Secret of each server has it. */
-export function certificate(): Readonly<Record<string, string>> {
-  const key = signingKey(systemRandom);
-  const [ca, crt] = (['authority', 'member'] as const).map((as) => certificateFor(key, as, systemRandom));
-  return { 'tls.key': key, 'ca.crt': ca ?? '', 'tls.crt': crt ?? '' };
-}
+const serverCertificate = await signedBy(await anAuthority(), []);
 
 async function freePort(): Promise<{ port: number; close: () => Promise<void> }> {
   const server = createServer();

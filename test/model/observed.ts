@@ -29,6 +29,7 @@ export function barrenScope(kind: Kind, cr: KubeObject): Scope<unknown> {
     lookup: {
       get: () => undefined,
       isUnread: () => false,
+      namespacePods: () => [],
       isServed: () => true,
       nodesRunning: () => [],
       refusal: () => undefined,
@@ -101,6 +102,7 @@ function lookupOf(cluster: Cluster, kind: Kind, cr: KubeObject): Lookup {
       return found === undefined || !isSeen ? undefined : slim(type)(found);
     },
     isUnread: () => false,
+    namespacePods: () => [],
     isServed: () => true,
     nodesRunning: () => [],
     refusal: () => undefined,

@@ -1,3 +1,4 @@
+import { loadX509 } from '../../src/effects/certificate.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin } from '../../src/kube/object.ts';
 import type { Clock } from '../../src/kube/ports.ts';
@@ -13,6 +14,8 @@ import type { World } from '../../src/sandbox/world.ts';
 import { clientOf } from './faulty-client.ts';
 import type { Network } from './network.ts';
 import { Process } from './process.ts';
+
+await loadX509();
 
 /** A mistake put into the operator from outside, through one of its ports. */
 export interface Defect {

@@ -1,26 +1,22 @@
-import { randomBytes, sign, X509Certificate } from 'node:crypto';
-import { certificateFor, signingKey, type Authority } from '../../src/effects/certificate.ts';
+import { randomBytes } from 'node:crypto';
+import { issueCertificate, signingKey, type Authority } from '../../src/effects/certificate.ts';
 
 const random = { bytes: (count: number) => randomBytes(count), fraction: () => 0 };
 
-/** Somebody's authority; `until` in milliseconds since the epoch. */
-export function anAuthority(until?: number): Authority {
+const notBefore = Date.UTC(2020, 0, 1);
+const farFuture = Date.UTC(2100, 0, 1);
+
+/** A user-provided CA named `CN=authority`. `notAfter` is in milliseconds since the epoch. */
+export async function anAuthority(notAfter = farFuture): Promise<Authority> {
   const key = signingKey(random);
-  return { key, certificate: ending(certificateFor(key, 'authority', random), key, until) };
+  const request = { usage: 'ca', subject: { commonName: 'authority' }, notBefore, notAfter } as const;
+  return { key, certificate: await issueCertificate(key, request, random) };
 }
 
-/** What a Secret of cert-manager has, as texts. */
-export function signedBy(authority: Authority, names: readonly string[], until?: number) {
-  const key = signingKey(random, 'P-256');
-  const certificate = ending(certificateFor(key, 'member', random, names, authority), authority.key, until);
+/** The content of a Secret that cert-manager writes, with a certificate named `CN=member`. */
+export async function signedBy(authority: Authority, dnsNames: readonly string[], notAfter = farFuture) {
+  const key = signingKey(random, 'ECDSA-P256');
+  const request = { usage: 'server', subject: { commonName: 'member' }, dnsNames, notBefore, notAfter } as const;
+  const certificate = await issueCertificate(key, request, random, authority);
   return { 'tls.key': key, 'tls.crt': certificate, 'ca.crt': authority.certificate };
-}
-
-/** The same with an end, signed again: times and signatures of Ed25519 are always of one length. */
-function ending(certificate: string, key: string, until: number | undefined): string {
-  if (until === undefined) return certificate;
-  const der = Buffer.from(new X509Certificate(certificate).raw);
-  der.write(new Date(until).toISOString().replace(/\.\d+|[-:T]/g, ''), der.indexOf('99991231235959Z'));
-  sign(null, der.subarray(4, -74), key).copy(der, der.length - 64);
-  return new X509Certificate(der).toString();
 }

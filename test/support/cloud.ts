@@ -1,4 +1,5 @@
 import { pino } from 'pino';
+import { loadX509 } from '../../src/effects/certificate.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import type { Random } from '../../src/kube/ports.ts';
@@ -13,6 +14,8 @@ import { createOperator, type Operator, type OperatorOptions } from '../../src/r
 import { keyFor } from '../../src/sandbox/api/identity.ts';
 import { seeded } from '../../src/sandbox/test-world.ts';
 import { startWorld, type World, type WorldOptions } from '../../src/sandbox/world.ts';
+
+await loadX509();
 
 export const silent = pino({ level: 'silent' });
 

@@ -60,6 +60,7 @@ export function scopeWith<Spec = object>(given: Partial<Given<Spec>> = {}): Scop
       refusal: (uid) => given.refusals?.[uid],
       podsOfDependents: () => [],
       labelled: (type) => objects.filter((object) => object.kind === type.kind),
+      namespacePods: () => objects.filter((object) => object.kind === 'Pod'),
       pods: (_, labels) =>
         objects.filter(
           (object) =>

@@ -35,7 +35,8 @@ const signed =
         .create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, data });
     await stage.apply('Keystone', 'keystone', { tls });
   };
-const ended = anAuthority(Date.parse('2020-02-03'));
+const notACA = await signedBy(await anAuthority(), ['example.org']);
+const ended = await anAuthority(Date.parse('2020-02-03'));
 
 interface ExpectedCause {
   readonly reason: string;
@@ -130,7 +131,7 @@ const causes: readonly [
   ],
   [
     'an authority that is none',
-    signed({ caSecretName: 'mine' }, signedBy(anAuthority(), ['example.org'])),
+    signed({ caSecretName: 'mine' }, notACA),
     { reason: 'CertificateInvalid', object: 'Secret/mine', data: ['CN=member'] },
   ],
   [

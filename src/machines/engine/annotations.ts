@@ -45,6 +45,8 @@ export const Annotation = {
   record: `${GROUP}/record`,
   /** On a Pod template: the digest of the configuration it reads; on its workload: today's, where that is by a lost key. */
   config: `${GROUP}/config`,
+  /** On a Pod template: the IDs of the certificates that it mounts. */
+  certificates: `${GROUP}/certificates`,
 } as const;
 
 export const FINALIZER = `${GROUP}/operator`;

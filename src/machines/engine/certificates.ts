@@ -26,5 +26,64 @@ export interface CertificateView {
   readonly isAuthority: boolean;
 }
 
-/** Ids of the Secrets of ours whose certificates are read; of those of others all are. */
-export const Certified = { authority: 'authority', api: 'internal-tls' } as const;
+/** IDs of the generated Secrets whose certificates the cache parses. It parses those of all user-provided Secrets. */
+export const Certified = {
+  authority: 'authority',
+  api: 'internal-tls',
+  server: 'tls',
+  serverCA: 'tls-ca',
+  transport: 'transport',
+  transportCA: 'transport-ca',
+} as const;
+
+/** Key types for API certificates. Gateways and browsers do not accept Ed25519. */
+export const apiKeyTypes = ['ECDSA-P256', 'ECDSA-P384', 'RSA-2048', 'RSA-3072', 'RSA-4096'] as const;
+
+export type KeyType = 'Ed25519' | (typeof apiKeyTypes)[number];
+
+export interface Subject {
+  readonly commonName: string;
+  readonly organizations?: readonly string[] | undefined;
+  readonly organizationalUnits?: readonly string[] | undefined;
+  readonly countries?: readonly string[] | undefined;
+  readonly provinces?: readonly string[] | undefined;
+  readonly localities?: readonly string[] | undefined;
+}
+
+/** The content of a certificate to issue. Times are milliseconds since the epoch. */
+export interface CertificateRequest {
+  /** `server` allows server authentication. `peer` and `console` also allow client authentication. */
+  readonly usage: 'ca' | 'server' | 'peer' | 'console';
+  readonly subject: Subject;
+  readonly dnsNames?: readonly string[];
+  readonly notBefore: number;
+  readonly notAfter: number;
+}
+
+/** A short public identifier: `ca:<key ID>` or `leaf:<key ID>:<issuer's key ID>:<expiry in seconds since the epoch>`. */
+export function certificateID({ isAuthority, subjectKeyID, authorityKeyID, notAfter }: CertificateView): string {
+  if (isAuthority) return `ca:${shortKeyID(subjectKeyID)}`;
+  return `leaf:${shortKeyID(subjectKeyID)}:${shortKeyID(authorityKeyID)}:${(notAfter ?? Infinity) / 1000}`;
+}
+
+export function shortKeyID(keyID = ''): string {
+  return keyID.slice(0, 12);
+}
+
+export interface CertificateIDs {
+  /** Short key IDs of CAs. */
+  readonly trusts: readonly string[];
+  /** `notAfter` is in milliseconds since the epoch. */
+  readonly leaves: readonly { readonly issuerID: string; readonly notAfter: number }[];
+}
+
+/** Parses a space-separated list of `certificateID` values. */
+export function parseCertificateIDs(text: string): CertificateIDs {
+  const ids = text.split(' ').map((id) => id.split(':'));
+  return {
+    trusts: ids.flatMap(([type, keyID = '']) => (type === 'ca' ? [keyID] : [])),
+    leaves: ids.flatMap(([type, , issuerID = '', seconds]) =>
+      type === 'leaf' ? [{ issuerID, notAfter: Number(seconds) * 1000 }] : [],
+    ),
+  };
+}

@@ -1,4 +1,5 @@
 import type { KubeObject, ObjectRef, ResourceType } from '../../kube/object.ts';
+import type { CertificateRequest, KeyType } from './certificates.ts';
 import type { Lesson } from './ledger.ts';
 import type { Scope } from './scope.ts';
 import type { Text } from './text.ts';
@@ -224,15 +225,14 @@ export type Generator =
   | { readonly make: 'password'; readonly length: number }
   /** So many random bytes, in URL-safe base64 with padding: a key. */
   | { readonly make: 'key'; readonly bytes: number }
-  /** A private key in PEM: Ed25519, or P-256 for what gateways and browsers have to take. */
-  | { readonly make: 'signing key'; readonly curve?: 'P-256' }
-  /** In PEM, for the signing key of that name, which stands before it and is behind the authority, too; with names of the DNS. */
+  /** A private key in PEM. */
+  | { readonly make: 'signing key'; readonly type: KeyType }
+  /** A certificate in PEM for the key named by `of`, which must precede it. */
   | {
       readonly make: 'certificate';
       readonly of: string;
-      readonly as: 'authority' | 'member';
-      readonly names?: readonly string[];
-      /** Another Secret, with the authority that has signed it. */
+      readonly request: CertificateRequest;
+      /** The Secret with the signing CA. Without it, the certificate is self-signed. */
       readonly by?: Source;
     }
   /** What another Secret has under this key. */

@@ -35,6 +35,8 @@ export interface SecretView extends KubeObject {
   /** Where a person has written it: keys whose value is no line of text, or, called by a number, no Fernet key. */
   unfit?: readonly string[];
   certificates?: Certificates;
+  /** For each key of an operator-managed Secret that holds certificates: their `certificateID` values. */
+  certificateIDs?: Readonly<Record<string, readonly string[]>>;
 }
 
 /** The keys that Secrets of users are read by: the cache has them, however many others there are. */
@@ -73,6 +75,8 @@ export interface Lookup {
   podsOfDependents(): readonly KubeObject[];
   /** Pods that carry all these labels. */
   pods(namespace: string, labels: Readonly<Record<string, string>>): readonly KubeObject[];
+  /** The Pods of all custom resources in the namespace. Their status messages are not redacted, so never quote them. */
+  namespacePods(): readonly KubeObject[];
 }
 
 /** Everything a child may know when it says what it wants and what it sees. The same scope always gives the same answer. */

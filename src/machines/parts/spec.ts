@@ -4,26 +4,12 @@ import { availability } from './availability.ts';
 import { quantityValue } from '../../kube/quantity.ts';
 import type { Rule } from '../engine/kind.ts';
 import { releases, standardRelease } from './data/releases.ts';
+import { certificateOptions } from './tls/certificate-options.ts';
+import { refusedUnless, text } from './validation.ts';
 
 /** Fields that several kinds share. Every leaf is bounded; every bound has a reason a person can guess. */
 
-/**
- * A string that matches a regular expression. The CRD checks it twice: the CEL rule provides a helpful message, and the
- * `pattern` reports the field even if the API server skips all CEL rules, as it does after an invalid enum value.
- * The form may hold no single quote: it stands between such in the rule.
- */
-export function text(most: number, form: RegExp, instead: string) {
-  return z
-    .string()
-    .max(most)
-    .regex(form, instead)
-    .meta(refusedUnless({ rule: `self.matches(r'${form.source}')`, message: instead }));
-}
-
-/** The rules of one field; those of the whole spec are in the declaration. */
-export function refusedUnless(...rules: readonly Rule[]): Record<string, unknown> {
-  return { 'x-kubernetes-validations': rules };
-}
+export { refusedUnless, text };
 
 /** A whole number or a text, as Kubernetes takes them; `quantityValue` reads both. */
 export type Quantity = string | number;
@@ -334,6 +320,7 @@ export const tls = z
   .strictObject({
     issuerRef,
     caSecretName,
+    certificate: certificateOptions,
     caBundle: certificates.describe(
       'Authorities that it trusts, as all do who call it. A new certificate by any other waits. Default: it trusts who has signed its own, and takes any.',
     ),

@@ -41,7 +41,11 @@ export class Caches {
         .map((child) => [resourceName(child.type), child.type]),
     );
     for (const type of [...children.values(), Builtin.Pod]) {
-      this.#add(type, `${Label.managedBy}=${MANAGED_BY}`, indexByOwner);
+      this.#add(
+        type,
+        `${Label.managedBy}=${MANAGED_BY}`,
+        type === Builtin.Pod ? { ...indexByNamespace, ...indexByOwner } : indexByOwner,
+      );
     }
   }
 

@@ -1,5 +1,5 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import type { Certificates, CertificateView } from '../../machines/engine/certificates.ts';
+import { certificateID, type Certificates, type CertificateView } from '../../machines/engine/certificates.ts';
 
 /** Of PEM under one key: four certificates of RSA 4096. */
 const mostBytes = 8192;
@@ -16,6 +16,22 @@ export function certificatesIn(data: Readonly<Record<string, string>>): Certific
   }
   const hasKey = unlessUnreadable(() => own[0]?.checkPrivateKey(createPrivateKey(textOf(data['tls.key'])))) === true;
   return { chain: chain.map(viewOf), authorities: authorities.map(viewOf), hasKey };
+}
+
+/** The base64 encoding of `-----BEGIN CERTIFICATE--`. */
+const certificatePrefix = 'LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0t';
+
+/** Bounds the cache entry. The largest configuration Secret has six certificate files. */
+const maxCertificateFiles = 12;
+
+/** Returns the certificate IDs for each of `keys` that holds certificates, or undefined if none does. */
+export function certificateIDsIn(
+  data: Readonly<Record<string, string>>,
+  keys: readonly string[],
+): Record<string, readonly string[]> | undefined {
+  const files = keys.filter((key) => data[key]?.startsWith(certificatePrefix)).slice(0, maxCertificateFiles);
+  if (files.length === 0) return undefined;
+  return Object.fromEntries(files.map((key) => [key, parsed(data[key]).map(viewOf).map(certificateID)]));
 }
 
 function isSignedBy(one: X509Certificate, signer: X509Certificate): boolean {

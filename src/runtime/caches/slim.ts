@@ -8,7 +8,7 @@ import { proofOf } from '../../machines/engine/proof.ts';
 import { GROUP } from '../../machines/engine/resource.ts';
 import { givenKeys, type SecretView, type UnreadView } from '../../machines/engine/scope.ts';
 import { isPem } from '../../machines/engine/text.ts';
-import { certificatesIn } from './certificates.ts';
+import { certificateIDsIn, certificatesIn } from './certificates.ts';
 import { nameOf, slimMetadata } from './slim-metadata.ts';
 
 /** A Pod as the cache keeps it: what tells how it does, and where. */
@@ -74,6 +74,8 @@ export const mostSpecBytes = 131_072;
 const mostFieldBytes = 4_096;
 /** Of how a Pod does. */
 const mostPodBytes = 16_384;
+/** In characters. The list of a Pod is about a quarter of this during a CA rollover. */
+const maxCertificateAnnotation = 1_024;
 /** In one Secret, and of their names together; ours have a dozen. */
 const mostKeys = 64;
 const longestKeys = 4_096;
@@ -135,6 +137,9 @@ function slimSecret(secret: KubeObject, digest: Digest): SecretView {
   const isCertified = isOurs
     ? Object.values<unknown>(Certified).includes(metadata.labels?.[Label.component])
     : 'tls.crt' in data || 'ca.crt' in data;
+  // API Pods are replaced through their configuration digest. The console proxy reloads this certificate without a restart.
+  const isTracked = isOurs && metadata.labels?.[Label.component] !== Certified.api;
+  const certificateIDs = isTracked ? certificateIDsIn(data, read) : undefined;
   return {
     apiVersion,
     kind,
@@ -146,6 +151,7 @@ function slimSecret(secret: KubeObject, digest: Digest): SecretView {
     ),
     ...(unfit.length === 0 ? {} : { unfit }),
     ...(isCertified ? { certificates: certificatesIn(data) } : {}),
+    ...(certificateIDs === undefined ? {} : { certificateIDs }),
     ...(rewritten === undefined ? {} : { rewritten: rewritten.slice(0, 32) }),
   };
 }
@@ -192,10 +198,19 @@ function slimPod(pod: KubeObject): PodView {
   const { spec = {}, status = {} } = pod as FullPod;
   const { name, namespace, uid, resourceVersion, labels, creationTimestamp, deletionTimestamp } =
     slimMetadata(pod).metadata;
+  const certificates = pod.metadata.annotations?.[Annotation.certificates]?.slice(0, maxCertificateAnnotation);
+  const annotations = certificates === undefined ? undefined : { [Annotation.certificates]: certificates };
   const metadata = Object.fromEntries(
-    Object.entries({ name, namespace, uid, resourceVersion, labels, creationTimestamp, deletionTimestamp }).filter(
-      ([, value]) => value !== undefined,
-    ),
+    Object.entries({
+      name,
+      namespace,
+      uid,
+      resourceVersion,
+      labels,
+      annotations,
+      creationTimestamp,
+      deletionTimestamp,
+    }).filter(([, value]) => value !== undefined),
   );
   const view: PodView = {
     apiVersion: 'v1',

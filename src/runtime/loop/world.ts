@@ -105,6 +105,7 @@ export async function worldFor(
           .filter(({ metadata }) => metadata.labels?.[Label.component] === component),
       ),
     podsOfDependents: () => podsOfDependents(caches, kinds, cr),
+    namespacePods: () => caches.inNamespace(Builtin.Pod, namespace),
     pods: (_, labels) =>
       pods.filter((pod) => Object.entries(labels).every(([name, value]) => pod.metadata.labels?.[name] === value)),
   };

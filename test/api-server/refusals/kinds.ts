@@ -15,7 +15,17 @@ import {
 } from './field.ts';
 import { endpoints } from './endpoints.ts';
 import { extraConfig } from './extra-config.ts';
-import { issuerRef, immutable, networkPolicy, nodeRollout, ofSeveral, release, secret, storage } from './shared.ts';
+import {
+  certificateOptions,
+  issuerRef,
+  immutable,
+  networkPolicy,
+  nodeRollout,
+  ofSeveral,
+  release,
+  secret,
+  storage,
+} from './shared.ts';
 
 /** What is a kind's own, or other than in `shared`. */
 export interface Own {
@@ -234,6 +244,7 @@ export const ownOf: Readonly<Record<string, Own>> = {
         },
         caSecretName: secret('tls.caSecretName'),
         issuerRef,
+        certificate: certificateOptions({}),
       }),
     },
     mistakes: [

@@ -72,6 +72,52 @@ export const issuerRef: Field = group(
   [wrong('tls.issuerRef', {}, 'Required value', { field: 'spec.tls.issuerRef.name' })],
 );
 
+/** `tls.certificate`. `required` holds the other fields of `tls` that the kind requires. */
+export function certificateOptions(required: object): Field {
+  const spot = (field: string, wrap = (value: unknown) => value) => ({
+    path: `tls.certificate${field}`,
+    give: (value: unknown) => ({ tls: { ...required, ...at(`certificate${field}`, wrap(value)) } }),
+  });
+  const values = (name: string, item: Field): Field => ({
+    mistakes: [
+      ...item.mistakes,
+      wrong(spot(`.subject.${name}`), 'a', 'must be of type array: "string"'),
+      wrong(spot(`.subject.${name}`), [], 'should have at least 1 items'),
+      wrong(spot(`.subject.${name}`), Array(5).fill(item.full), 'must have at most 4 items'),
+    ],
+    full: [item.full],
+    edge: Array(4).fill(item.edge),
+  });
+  const item = (name: string) => ({
+    ...spot(`.subject.${name}`, (value) => [value]),
+    path: `tls.certificate.subject.${name}[0]`,
+  });
+  const name = (where: ReturnType<typeof spot>): Field =>
+    also(
+      text(where, 64, [], { full: 'Example', edge: 'a'.repeat(64) }),
+      wrong(where, '', 'should be at least 1 chars long'),
+    );
+  const names = ['organizations', 'organizationalUnits', 'provinces', 'localities'];
+  const isTooEarly = rule('self.renewBeforeHours < self.durationHours');
+  return group(
+    'tls.certificate',
+    {
+      commonName: name(spot('.commonName')),
+      subject: group('tls.certificate.subject', {
+        ...Object.fromEntries(names.map((each) => [each, values(each, name(item(each)))])),
+        countries: values('countries', text(item('countries'), 2, ['', 'de'], { full: 'DE', edge: 'DE' })),
+      }),
+      durationHours: { ...count(spot('.durationHours'), 87_600, 1), full: 720 },
+      renewBeforeHours: { ...count(spot('.renewBeforeHours'), 87_599, 1), full: 240 },
+      keyType: choice(spot('.keyType'), ['ECDSA-P256', 'ECDSA-P384', 'RSA-2048', 'RSA-3072', 'RSA-4096']),
+    },
+    [
+      wrong(spot(''), { renewBeforeHours: 2160 }, isTooEarly),
+      wrong(spot(''), { durationHours: 10, renewBeforeHours: 10 }, isTooEarly),
+    ],
+  );
+}
+
 const pem = (of: string): string => `-----BEGIN ${of}-----\nAAAA\n-----END ${of}-----\n`;
 
 const bundle = (field: string): Field =>
@@ -256,6 +302,7 @@ export const shared: Readonly<Record<string, Field>> = {
     {
       issuerRef,
       caSecretName: secret('tls.caSecretName'),
+      certificate: certificateOptions({ caSecretName: 'ca' }),
       caBundle: bundle('caBundle'),
       nextCABundle: bundle('nextCABundle'),
       mode: choice({ path: 'tls.mode', give: (mode) => ({ tls: { caSecretName: 'ca', mode } }) }, [

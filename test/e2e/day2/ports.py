@@ -50,7 +50,7 @@ def broker(server, host, port, trusted):
 
 def ovsdb(server, host, port, trusted):
     stream = ovs.stream.Stream
-    stream.ssl_set_private_key_file(file(server["key"]))
+    stream.ssl_set_private_key_file(file(server["leafKey"]))
     stream.ssl_set_certificate_file(file(server["certificate"]))
     stream.ssl_set_ca_cert_file(trusted)
     error, opened = stream.open_block(stream.open(f"{'ssl' if trusted else 'tcp'}:{socket.gethostbyname(host)}:{port}"), 20000)

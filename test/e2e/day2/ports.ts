@@ -50,8 +50,8 @@ export async function tried(authority: string): Promise<unknown> {
 }
 
 async function own(secret: string) {
-  const data = await dataOf(`${name}-${secret}`);
-  return { authority: data['ca.crt'], certificate: data['tls.crt'], key: data['tls.key'] };
+  const [leaf, ca] = [await dataOf(`${name}-${secret}`), await dataOf(`${name}-${secret}-ca`)];
+  return { authority: ca['tls.crt'], key: ca['tls.key'], certificate: leaf['tls.crt'], leafKey: leaf['tls.key'] };
 }
 
 async function dataOf(secret: string): Promise<Record<string, string>> {

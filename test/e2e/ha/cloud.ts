@@ -28,6 +28,8 @@ export const nodes = [2, 3, 4];
 export const single: readonly Asked[] = ['glance', 'image bytes'];
 /** So long Nova takes a lost compute for alive and sends servers there, and waits for the answer to a call. */
 const lostCall = 60;
+/** The failover window in seconds: how long after the loss of a process requests may fail. */
+export const lostProcess = 10;
 export const rows: string[] = [];
 
 export const spec = {

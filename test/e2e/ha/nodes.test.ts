@@ -8,11 +8,23 @@ import { get, kubectl, list, until, within } from '../support/kubectl.ts';
 import { crashPod, kept, podsOf, readyAgain, sql, standing } from '../support/life.ts';
 import { stopRequests } from '../support/requests.ts';
 import { applyControlPlane, cloud, name } from '../support/whole-cloud.ts';
-import { ask, bringUp, endProcesses, join, lose, nodes, recovered, seconds, spec, takeDown, tell } from './cloud.ts';
+import {
+  ask,
+  bringUp,
+  endProcesses,
+  join,
+  lose,
+  lostProcess,
+  nodes,
+  recovered,
+  seconds,
+  spec,
+  takeDown,
+  tell,
+} from './cloud.ts';
 
 /** How long nobody may be answered when a node is lost: Kubernetes takes up to 50 s to notice, and its Pods are asked until then. */
 const lostNode = 60;
-const lostProcess = 10;
 const clusters = ['mariadb', 'rabbitmq', 'ovn-nb-db', 'ovn-sb-db'].map((of) => `${name}-${of}`);
 
 beforeAll(() => bringUp(lostProcess));

@@ -117,12 +117,13 @@ SELECT uuid, host FROM ${name}_nova__nova.compute_nodes WHERE deleted = 0 ORDER 
 `;
 
 /** Makes an image of a MiB, unless there is one. */
-export async function makeImage(): Promise<void> {
+export async function makeImage(tls?: { readonly mode: 'Required' }): Promise<void> {
   if ((await sql(`SELECT id FROM ${name}_glance__glance.images WHERE status = 'active' AND name = 'picture'`)) !== '')
     return;
   await lines(
     `cd /tmp; head -c 1048576 /dev/urandom >picture
      openstack image create --disk-format raw --container-format bare --file picture picture -f value -c status`,
+    tls,
   );
 }
 

@@ -43,11 +43,14 @@ export async function startRequests(
     writes = false,
     patience = 60,
     authority,
+    tls,
   }: {
     readonly nodeName?: string;
     readonly writes?: boolean;
     readonly patience?: number;
     readonly authority?: string;
+    /** Set if Keystone serves only TLS. */
+    readonly tls?: { readonly mode: 'Required' };
   } = {},
 ): Promise<void> {
   const there = (await get(namespace, 'pod', pod))?.['status'] as { phase?: string } | undefined;
@@ -57,7 +60,7 @@ export async function startRequests(
       namespace,
       pod,
       ['/var/lib/kolla/venv/bin/python3', '-c', program, String(patience), ...(writes ? ['writes'] : [])],
-      { keystone },
+      { keystone, ...(tls && { tls }) },
     );
     const spec = made['spec'] as V1PodSpec;
     if (authority !== undefined) spec.containers[0]?.env?.push({ name: 'AUTHORITY', value: authority });

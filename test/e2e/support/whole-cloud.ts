@@ -54,8 +54,8 @@ export function host(ordinal: number): string {
 }
 
 /** What the script writes, line by line; it has to end well. */
-export async function lines(script: string): Promise<string[]> {
-  const { ok, text } = await ask(cloud, script, { keystone: `${name}-keystone` });
+export async function lines(script: string, tls?: { readonly mode: 'Required' }): Promise<string[]> {
+  const { ok, text } = await ask(cloud, script, { keystone: `${name}-keystone`, ...(tls && { tls }) });
   if (!ok) throw new Error(`a script of the client failed: ${text}`);
   return text.trim().split('\n');
 }

@@ -25,7 +25,7 @@ const issuers = 'kubectl -n $NS get certificates,certificaterequests,issuers,clu
 const renewal: Remedy = {
   isForPeople: true,
   about:
-    'See why the issuer does not renew it, or write a new authority into its Secret: the cloud goes over by itself.',
+    'If the message names a Pod, resume or repair its resource so that the CA rollover can continue. Otherwise, check why the issuer does not renew the certificate, or store a new CA in its Secret.',
   commands: [issuers, edit],
   more: 'tls.md',
 };
@@ -253,7 +253,8 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   SecretKeyNotFound: { isForPeople: true, about: 'Add the key to the Secret.', commands: [describe] },
   SecretInvalid: {
     isForPeople: true,
-    about: 'Write the value into the Secret anew, as one line without an end: `printf` does that, `echo` does not.',
+    about:
+      'Store the value in the Secret as one line without a trailing newline. Use `printf`, not `echo`. If the message names a CA or an issuer, repair that instead.',
     commands: [describe],
   },
   SecretUnread: {

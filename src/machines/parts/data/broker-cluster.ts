@@ -5,7 +5,7 @@ import type { Mount, Program } from '../pods/pod-spec.ts';
 import { service } from '../pods/service.ts';
 import { forEach } from '../several.ts';
 import { memberCount } from './member-count.ts';
-import { transportOf, transportSecret } from './transport.ts';
+import { transportOf, transportSecrets } from './transport.ts';
 
 /** What a resource says of its cluster. */
 interface Brokers {
@@ -28,7 +28,7 @@ const distribution = 25672;
 
 /** What has to be there before the first member: their certificate, and how many they are. */
 export const brokerSecrets: readonly Child<Brokers>[] = [
-  transportSecret<Brokers>(isBrokerCluster),
+  ...transportSecrets<Brokers>(isBrokerCluster),
   memberCount<Brokers>({
     id: 'members',
     of: brokers,

@@ -4,7 +4,7 @@ import type { Child, Files } from '../../engine/child.ts';
 import { isSameTerm } from '../../engine/ledger.ts';
 import { objectFor } from '../../engine/ownership.ts';
 import type { Scope, SecretView } from '../../engine/scope.ts';
-import { secretsIn, type Text } from '../../engine/text.ts';
+import { secretsIn, type SecretRef, type Text } from '../../engine/text.ts';
 import { applied, isLastApplied, type Unknown } from '../applied.ts';
 import { restored } from '../restored.ts';
 import { apiCertificateOf } from '../tls/served.ts';
@@ -29,7 +29,7 @@ export function configFiles<Spec>(part: {
       if (unless !== undefined) return unless;
       const { made: files } = renderingOf(scope, part.files);
       const refs = Object.values(files).flatMap(secretsIn);
-      const missing = refs.find((ref) => secretDigest(scope, ref) === undefined);
+      const missing = refs.find((ref) => secretDigest(scope, ref) === undefined || isDamagedPem(scope, ref));
       if (missing !== undefined) {
         const by = { kind: 'Secret', name: missing.secret };
         const message = `${self.type.kind}/${self.nameIn(scope)} needs the key '${missing.key}' of Secret/${missing.secret}`;
@@ -61,6 +61,12 @@ export function configFiles<Spec>(part: {
       return { is: 'ready', settled: true, reason: 'Rendered', message, ...as, ...restoration };
     },
   });
+}
+
+/** The owner of a damaged certificate reissues it. Until then the configuration keeps its copy. */
+function isDamagedPem<Spec>({ lookup, namespace }: Scope<Spec>, { secret, key, as }: SecretRef): boolean {
+  const source = lookup.get(Builtin.Secret, { namespace, name: secret }) as SecretView | undefined;
+  return as === 'pem' && source?.unfit?.includes(key) === true;
 }
 
 /** What the files (or those of them that are named, and what all read) are made of, as one digest; changes exactly when a file or a password in it does. */

@@ -1,27 +1,23 @@
 import { Builtin } from '../../../kube/object.ts';
+import { Certified } from '../../engine/certificates.ts';
 import type { Child, Files } from '../../engine/child.ts';
 import { childName, type Scope, type SecretView } from '../../engine/scope.ts';
 import type { SecretRef, Text } from '../../engine/text.ts';
 import type { Secured } from '../spec.ts';
+import { internalCertificate } from '../tls/internal-certificate.ts';
 import { trustedText } from '../tls/served.ts';
-import { generated, secretDigest } from './secret.ts';
+import { secretDigest } from './secret.ts';
 
-/**
- * What clients say to a server that keeps data is encrypted, without anybody asking for it. Each server has an authority of its
- * own, which signs nothing else and has no end: its clients trust that one alone.
- */
+/** Connections to MariaDB and RabbitMQ always use TLS. Each server has a dedicated CA, which is the only one that its clients trust. */
 
-const id = 'tls';
+const id = Certified.server;
 
-/** The Secret with the server's CA, certificate and key. */
-export function serverCertificate<Spec>(): Child<Spec> {
-  return generated<Spec>({
+/** The Secrets with the server's CA and certificate. */
+export function serverCertificate<Spec>(): readonly Child<Spec>[] {
+  return internalCertificate<Spec>({
     id,
-    keys: (_, { name, namespace }) => ({
-      'tls.key': { make: 'signing key' },
-      'ca.crt': { make: 'certificate', of: 'tls.key', as: 'authority' },
-      'tls.crt': { make: 'certificate', of: 'tls.key', as: 'member', names: [`${name}.${namespace}.svc`] },
-    }),
+    usage: 'server',
+    dnsNames: ({ name, namespace }) => [`${name}.${namespace}.svc`],
   });
 }
 

@@ -16,7 +16,7 @@ import { localUser } from './mariadb-accounts.ts';
 import { memberCount } from './member-count.ts';
 import type { Imaged } from './releases.ts';
 import { roomAt } from './room.ts';
-import { transportOf, transportSecret } from './transport.ts';
+import { transportOf, transportSecrets } from './transport.ts';
 
 /** What a resource says of its cluster. */
 export interface Galera extends Imaged {
@@ -51,7 +51,7 @@ function ofCluster(child: Child<Galera>): Child<Galera> {
 
 /** What has to be there before the first member: their certificate, how many they are, and where the proxy finds them. */
 export const galeraSecrets: readonly Child<Galera>[] = [
-  transportSecret<Galera>(isCluster),
+  ...transportSecrets<Galera>(isCluster),
   memberCount<Galera>({ id: 'members', of: server, isCluster, alone, files: discardFile }),
   ofCluster(configFiles<Galera>({ id: 'proxy-config', files: proxyFiles })),
 ];

@@ -12,6 +12,18 @@ export function password(length: number): Generator {
   return { make: 'password', length };
 }
 
+/** With `why`, the data is replaced now: `keys`, or all keys by default. With `wakeAt`, it is checked again at that time. */
+export interface Renewal {
+  readonly why?: string;
+  readonly keys?: Generators;
+  readonly wakeAt?: number;
+}
+
+/** Hides a pending rotation request from a child that cannot act on it yet. The request stays pending. */
+export function withoutRotationRequest<Spec>(scope: Scope<Spec>): Scope<Spec> {
+  return { ...scope, asked: (annotation) => (annotation === 'rotate' ? undefined : scope.asked(annotation)) };
+}
+
 interface Generated<Spec> {
   readonly id: string;
   readonly keys: Generators | ((spec: Spec, scope: Scope<Spec>) => Generators);
@@ -24,8 +36,8 @@ interface Generated<Spec> {
   readonly irreplaceable?: (scope: Scope<Spec>) => string | undefined;
   /** Data is encrypted with it: another value that somebody writes is not taken over before a person has said that it is right. */
   readonly seals?: true;
-  /** Whether it was made by something that is another by now: then it is made anew. */
-  readonly isStale?: (scope: Scope<Spec>, live: SecretView) => boolean;
+  /** Decides whether to replace data that is outdated or damaged. */
+  readonly renewal?: (scope: Scope<Spec>) => Renewal;
   /** What to write in `openstack.k8s.io/rotate`, and, where it also goes by the clock, every how many hours. */
   readonly rotate?: {
     readonly as: string;
@@ -63,7 +75,8 @@ function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: C
   const name = child.nameIn(scope);
   const by = { kind: 'Secret', name };
   if (part.unless?.(scope.cr.spec) === true) {
-    return { is: 'ready', settled: true, reason: 'NotNeeded', message: `Secret/${name} is not needed`, by };
+    const message = `Secret/${name} is not needed`;
+    return { is: 'ready', settled: true, reason: 'NotNeeded', message, by, ...declinedRotation(scope, part, name) };
   }
   const keys = typeof part.keys === 'function' ? part.keys(scope.cr.spec, scope) : part.keys;
   const object = objectFor(scope, child, child.id);
@@ -100,8 +113,9 @@ function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: C
   }
   const conflict = conflictWith(scope, child, live, object);
   if (conflict !== undefined) return conflict;
+  const { why, keys: renewed = keys, wakeAt = Infinity } = part.renewal?.(scope) ?? {};
   const missing = Object.keys(keys).find((key) => !hasKey(live, key, keys[key]));
-  if (missing !== undefined) {
+  if (missing !== undefined && why === undefined) {
     return {
       is: 'failed',
       settled: false,
@@ -112,7 +126,7 @@ function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: C
     };
   }
   const unfit = live.unfit?.find((key) => isMade(keys, key));
-  if (unfit !== undefined) {
+  if (unfit !== undefined && why === undefined) {
     const message = `Secret/${name}: somebody has written the key '${unfit}', ${keys['0']?.make === 'fernet' ? noFernetKey : noLine}`;
     return { is: 'failed', settled: true, stalled: true, reason: 'SecretInvalid', message, by };
   }
@@ -126,9 +140,8 @@ function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: C
       `back from a backup, or, if this one is right, annotate Secret/${name} with ${Annotation.handOverTo}: ${self}`;
     return { is: 'failed', settled: true, stalled: true, reason: 'KeyReplaced', message, by };
   }
-  const rotation: Partial<Finding> | undefined = part.isStale?.(scope, live)
-    ? { due: rotationOf(scope, live, keys, 'what it was made by is another one') }
-    : rotationDue(scope, part, keys, live);
+  const rotation: Partial<Finding> | undefined =
+    why === undefined ? rotationDue(scope, part, keys, live) : { due: rotationOf(scope, live, renewed, why) };
   const difference = differenceIn(live, object);
   const additions = additionsIn(live, object);
   const uid = live.metadata.uid ?? '';
@@ -144,12 +157,21 @@ function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: C
     reason: 'Exists',
     message: `Secret/${name} exists`,
     by,
+    ...(wakeAt === Infinity ? {} : { wakeAt }),
     ...seen,
     ...rotation,
     ...repair,
     learned: { ...seen.learned, ...rotation?.learned },
     ...(due === undefined ? {} : { due }),
   };
+}
+
+/** Reports a request to rotate a Secret that the current spec does not use. */
+function declinedRotation<Spec>(scope: Scope<Spec>, { rotate }: Generated<Spec>, name: string): Partial<Finding> {
+  const asked = scope.asked('rotate');
+  if (asked === undefined || asked.split('=')[0] !== rotate?.as) return {};
+  const message = `'${asked}' has no effect, because the current spec does not use Secret/${name}`;
+  return { learned: { handled: { rotate: asked } }, notes: [{ type: 'Warning', reason: 'UnknownRotation', message }] };
 }
 
 function hasKey(live: SecretView, key: string, generator: Generator | undefined): boolean {

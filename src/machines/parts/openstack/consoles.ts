@@ -1,15 +1,18 @@
+import { Certified } from '../../engine/certificates.ts';
 import type { Child, Files } from '../../engine/child.ts';
 import { tlsPort } from '../../engine/reached.ts';
 import type { Scope } from '../../engine/scope.ts';
 import type { Ini } from '../../engine/text.ts';
 import { secretDigest } from '../data/secret.ts';
-import { transportOf, transportSecret } from '../data/transport.ts';
+import { transportOf } from '../data/transport.ts';
 import type { KollaFile } from '../pods/kolla-pod.ts';
 import { httpProbes, type Program } from '../pods/pod-spec.ts';
 import { bin } from '../pods/program.ts';
 import { service } from '../pods/service.ts';
 import { publicEndpoint, type Secured } from '../spec.ts';
 import { answersPlain, tlsDirectory } from '../tls/api-tls.ts';
+import { internalCertificate } from '../tls/internal-certificate.ts';
+import { day } from '../tls/lifetime.ts';
 import { apiCertificateOf } from '../tls/served.ts';
 
 /**
@@ -35,7 +38,16 @@ export function hasConsoles(spec: ConsoleSpec): boolean {
   return spec.consoleEndpoint !== undefined && spec.virtType !== 'fake';
 }
 
-export const consoleSecret: Child<ConsoleSpec> = transportSecret(hasConsoles);
+/**
+ * QEMU loads its certificate when the instance starts, and a renewal does not reach a running instance. The certificate
+ * is therefore valid for three years and renewed after one, so every instance starts with at least two years left.
+ */
+export const consoleSecrets: readonly Child<ConsoleSpec>[] = internalCertificate<ConsoleSpec>({
+  id: Certified.transport,
+  usage: 'console',
+  lifetime: { duration: 1095 * day, renewBefore: 730 * day },
+  unless: (spec) => !hasConsoles(spec),
+});
 
 /** The proxy tells by a client's first byte whether he speaks TLS: both ports lead to its one. */
 export const consoleService: Child<ConsoleSpec> = service({

@@ -8,6 +8,7 @@ import { withAnswers, withAnswersAhead } from '../checkpoint-answers.ts';
 import { deletionOf } from '../deletion-of.ts';
 import { claimSpec, claimsOf, claimToWaitFor, type Storage } from '../data/volume.ts';
 import type { Quantity } from '../spec.ts';
+import { findPodWithUnusableCertificate } from '../tls/pod-certificates.ts';
 import {
   type Cluster,
   countText,
@@ -66,7 +67,10 @@ export function statefulSet<Spec>(part: SetPart<Spec>): Child<Spec> {
       );
       const found = cluster === undefined ? claimed : withMajority(withSize(claimed, part.id, cluster), live, pods);
       if (live === undefined || found.is === 'absent' || found.is === 'failed' || found.is === 'blocked') return found;
-      const due = remade(live, part.storage(scope.cr.spec).size, areMembers(scope)) ?? unstuck(live, pods);
+      const due =
+        remade(live, part.storage(scope.cr.spec).size, areMembers(scope)) ??
+        replaceUnusableCertificate(live, pods, scope.now) ??
+        unstuck(live, pods);
       return due === undefined ? found : { ...found, due };
     },
   };
@@ -173,6 +177,12 @@ function remade(live: KubeObject, size: Quantity, areMembers: boolean): Due | un
         : undefined;
   if (why === undefined) return undefined;
   return deletionOf(Builtin.StatefulSet, live, 'Orphan', `${why}; the Pods stay`);
+}
+
+function replaceUnusableCertificate(live: KubeObject, pods: readonly KubeObject[], now: number): Due | undefined {
+  const pod = findPodWithUnusableCertificate(live, pods, now);
+  const why = 'its certificate has expired or its CA was replaced, so new Pods cannot connect to it';
+  return pod === undefined ? undefined : deletionOf(Builtin.Pod, pod, 'Background', why);
 }
 
 function unstuck(live: KubeObject, pods: readonly KubeObject[]): Due | undefined {

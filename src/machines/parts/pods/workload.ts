@@ -7,6 +7,7 @@ import { isSameTerm } from '../../engine/ledger.ts';
 import { objectFor, selectorFor } from '../../engine/ownership.ts';
 import type { Scope } from '../../engine/scope.ts';
 import { applied, isLastApplied, type Judgement, type Unknown } from '../applied.ts';
+import { certificateAnnotation } from '../tls/pod-certificates.ts';
 import { drained } from './drained.ts';
 import { apart } from './pod-spec.ts';
 import { askedAgain, missingPods, notLetIn } from './missing-pods.ts';
@@ -118,7 +119,12 @@ function wanted<Spec>(scope: Scope<Spec>, self: Child<Spec>, part: WorkloadPart<
   const live = scope.lookup.get(self.type, { namespace: scope.namespace, name: self.nameIn(scope) });
   const labels = { ...selectorFor(scope, part.id), [Label.managedBy]: MANAGED_BY };
   const { ofPods, standsFor } = configOf(scope, part, live);
-  const template = { metadata: { labels, ...noting(ofPods) }, spec: part.pod(scope) };
+  const pod = part.pod(scope);
+  const annotations = { ...noting(ofPods).annotations, ...certificateAnnotation(scope, pod, live) };
+  const template = {
+    metadata: { labels, ...(Object.keys(annotations).length === 0 ? {} : { annotations }) },
+    spec: pod,
+  };
   return {
     ...objectFor(scope, self, part.id, noting(standsFor).annotations),
     spec: { ...spec, selector: { matchLabels: selectorFor(scope, part.id) }, template },

@@ -4,12 +4,12 @@ import { Certified } from '../../engine/certificates.ts';
 import type { Child, Finding } from '../../engine/child.ts';
 import type { Told } from '../../engine/kind.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
-import { generated } from '../data/secret.ts';
-import { optional } from '../optional.ts';
+import { generated, withoutRotationRequest, type Renewal } from '../data/secret.ts';
 import { without } from './bundle.ts';
 import { issued } from './issuer.ts';
-import { servedBy } from './served.ts';
-import { issuedId, offerFor, type End, type Offer } from './signer.ts';
+import { day } from './lifetime.ts';
+import { apiCertificateOf, servedBy } from './served.ts';
+import { issuedId, offerFor, secretOf, type End, type Offer } from './signer.ts';
 import type { Secured } from '../spec.ts';
 
 /**
@@ -28,35 +28,63 @@ export function apiCertificate(...suffixes: readonly string[]): readonly Child<S
   const request = issued(names);
   const secret = generated<Secured>({
     id: Certified.api,
+    unless: ({ tls }) => tls === undefined,
     keys: (_, scope) => offerFor(scope, names(scope)).keys,
-    isStale: (scope) => isToBeTaken(scope, offerFor(scope, names(scope))),
+    renewal: (scope) => renewalOf(scope, offerFor(scope, names(scope))),
+    rotate: {
+      as: Certified.api,
+      unless: ({ tls }) => tls?.issuerRef && 'cert-manager issues this certificate; renew it with `cmctl renew`',
+    },
   });
   const look = (scope: Scope<Secured>): Finding => {
-    const { fault } = offerFor(scope, names(scope));
+    if (scope.cr.spec.tls === undefined) return secret.look(scope);
+    const offer = offerFor(scope, names(scope));
+    const { fault } = offer;
     const isThere = scope.lookup.get(secret.type, { namespace: scope.namespace, name: secret.nameIn(scope) });
     if (fault !== undefined && isThere === undefined) return { ...fault, is: 'blocked', settled: false };
-    const found = secret.look(scope);
+    const found = secret.look(isUsable(scope, offer) ? scope : withoutRotationRequest(scope));
+    // The damaged Secret is reissued as soon as the fault of its source is resolved, so report that fault.
+    if (fault !== undefined && ['SecretInvalid', 'KeyMissing'].includes(found.reason)) {
+      const message = `Secret/${found.by.name} is damaged and cannot be reissued: ${fault.message}`;
+      return { ...found, message, by: fault.by };
+    }
     if (found.is !== 'ready') return found;
-    return { ...found, ...ending(scope), ...(fault === undefined ? {} : { ...fault, is: 'blocked' }) };
+    const expiring = ending(scope);
+    const wakeAt = Math.min(found.wakeAt ?? Infinity, expiring.wakeAt ?? Infinity);
+    return {
+      ...found,
+      ...expiring,
+      ...(wakeAt === Infinity ? {} : { wakeAt }),
+      ...(fault === undefined ? {} : { ...fault, is: 'blocked' }),
+    };
   };
   return [
     { ...request, look: (scope) => goesOn(scope, request.look(scope)) },
     read('authority', ({ cr }) => cr.spec.tls?.caSecretName),
     read('issued-secret', (scope) => scope.cr.spec.tls?.issuerRef && childName(scope, issuedId)),
-    optional({ ...secret, look }, ({ cr }) =>
-      cr.spec.tls === undefined ? { reason: 'NotNeeded', message: 'tls is not asked for' } : undefined,
-    ),
+    { ...secret, look },
   ];
 }
 
-function isToBeTaken(scope: Scope<Secured>, offer: Offer): boolean {
+/** Whether the offered certificate is valid and the clients of the API trust its CA. */
+function isUsable(scope: Scope<Secured>, offer: Offer): boolean {
   if (offer.fault !== undefined) return false;
   const served = servedBy(scope);
-  if (offer.authority === served?.authority) return !offer.isTaken(served.certificate);
-  // Nobody is answered with one that has ended: there is nothing to wait for.
+  // Without a valid certificate there is no working state to preserve.
   if (served === undefined || (served.end?.at ?? Infinity) <= scope.now) return true;
   const { caBundle } = scope.cr.spec.tls ?? {};
-  return caBundle === undefined || without(offer.authority, caBundle) === '';
+  return offer.authority === served.authority || caBundle === undefined || without(offer.authority, caBundle) === '';
+}
+
+function renewalOf(scope: Scope<Secured>, offer: Offer): Renewal {
+  if (!isUsable(scope, offer)) return {};
+  const served = servedBy(scope);
+  const { digests = {} } = secretOf(scope, apiCertificateOf(scope)) ?? {};
+  if (served === undefined || Object.keys(offer.keys).some((key) => digests[key] === undefined))
+    return { why: 'the certificate or its key is damaged' };
+  if (offer.authority !== served.authority) return { why: 'the CA has changed' };
+  const wakeAt = offer.replaceAt(served.certificate);
+  return scope.now < wakeAt ? { wakeAt } : { why: 'the certificate is outdated or due for renewal' };
 }
 
 /** An API that has a certificate loses no step for what is wrong with its next one. */
@@ -85,8 +113,6 @@ function read(id: string, nameOf: (scope: Scope<Secured>) => string | undefined)
     }),
   };
 }
-
-const day = 86_400_000;
 
 /** What its end adds to the finding of the Secret. */
 function ending(scope: Scope<Secured>): Partial<Finding> {

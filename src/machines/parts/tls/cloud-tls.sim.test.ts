@@ -137,7 +137,7 @@ async function goesOverTo({ certificate }: Authority): Promise<void> {
 describe('The authority of a Secret', () => {
   it('is trusted by every Pod before it signs for any, and the old one until it signs for none', async () => {
     await startReady({ tls: { enabled: true } });
-    const [first, second] = [anAuthority(), anAuthority()];
+    const [first, second] = [await anAuthority(), await anAuthority()];
     await write('mine', pair(first));
     await secure({ caSecretName: 'mine' });
     await goesOverTo(first);
@@ -149,16 +149,16 @@ describe('The authority of a Secret', () => {
   });
 
   it('is told to be unfit, and no Pod is touched for it', async () => {
-    const good = anAuthority();
+    const good = await anAuthority();
     await write('mine', pair(good));
     await secure({ caSecretName: 'mine' });
     await settled('Required');
     const before = pods();
     for (const [texts, reason, ...data] of [
       [{ 'tls.crt': 'soon' }, 'CertificateInvalid', 'tls.crt', 'PEM'],
-      [{ ...pair(good), 'tls.key': anAuthority().key }, 'CertificateInvalid', 'tls.key'],
-      [signedBy(good, ['example.org']), 'CertificateInvalid', 'CN=member', 'CA:TRUE'],
-      [pair(anAuthority(Date.parse('2020-02-03'))), 'CertificateExpired', 'CN=authority', '2020-02-03T00:00:00Z'],
+      [{ ...pair(good), 'tls.key': (await anAuthority()).key }, 'CertificateInvalid', 'tls.key'],
+      [await signedBy(good, ['example.org']), 'CertificateInvalid', 'CN=member', 'CA:TRUE'],
+      [pair(await anAuthority(Date.parse('2020-02-03'))), 'CertificateExpired', 'CN=authority', '2020-02-03T00:00:00Z'],
     ] as const) {
       await write('mine', texts);
       await reports(reason, 'Secret/mine', 'spec.tls.caSecretName', ...data);
@@ -171,7 +171,7 @@ describe('The authority of a Secret', () => {
 
   it('is told to end before it does; one that has ended gives way to the next at once', async () => {
     const end = cloud.clock.now() + day / 24;
-    await write('mine', pair(anAuthority(end)));
+    await write('mine', pair(await anAuthority(end)));
     await secure({ caSecretName: 'mine' });
     await settled('Required');
     await cloud.clock.advance(end - cloud.clock.now() - 600_000);
@@ -180,7 +180,7 @@ describe('The authority of a Secret', () => {
     await cloud.clock.advance(610_000);
     expect(conditionOf(api('Keystone'), 'Ready')).toMatchObject({ status: 'False', reason: 'CertificateExpired' });
     expect(conditionOf(api('Keystone'), 'Available')?.status).toBe('False');
-    await write('mine', pair(anAuthority(end + 3650 * day)));
+    await write('mine', pair(await anAuthority(end + 3650 * day)));
     await settled('Required');
     expect(conditionOf(api('Nova'), 'CertificateExpiring')).toMatchObject({ status: 'False', reason: 'Valid' });
   });
@@ -190,12 +190,14 @@ describe('An issuer of cert-manager', () => {
   const issuerRef = { name: 'site', kind: 'ClusterIssuer' };
   const requests = () => cloud.world.api.store.list(Certificate, 'default');
 
+  type Texts = Record<string, string>;
+
   /** As cert-manager answers all that it is asked for. */
-  async function issue(by: Authority, change = (texts: Record<string, string>) => texts): Promise<void> {
+  async function issue(by: Authority, change = (texts: Texts): Texts | Promise<Texts> => texts): Promise<void> {
     await until(() => requests().length === apis.length);
     for (const { metadata, spec } of requests()) {
       const { secretName, dnsNames } = spec as { secretName: string; dnsNames: string[] };
-      await write(secretName, change(signedBy(by, dnsNames, cloud.clock.now() + 90 * day)));
+      await write(secretName, await change(await signedBy(by, dnsNames, cloud.clock.now() + 90 * day)));
       const status = { conditions: [{ type: 'Ready', status: 'True', observedGeneration: metadata.generation }] };
       await cloud.admin.mergePatch(Certificate, metadata, { status }, { subresource: 'status' });
     }
@@ -208,7 +210,7 @@ describe('An issuer of cert-manager', () => {
     await reports('KindMissing', 'Certificate', 'cert-manager.io/v1');
     await install(cloud, Certificate);
     await reports('CertificatePending', 'Certificate/c-keystone-issued-tls', 'ClusterIssuer/site');
-    const [first, second] = [anAuthority(), anAuthority()];
+    const [first, second] = [await anAuthority(), await anAuthority()];
     await issue(first, () => signedBy(first, ['example.org']));
     await reports('CertificateInvalid', 'example.org', 'c-keystone-api.default.svc');
     await issue(first, (texts) => ({ ...texts, 'ca.crt': '' }));

@@ -4,11 +4,12 @@ import { Certified } from '../../engine/certificates.ts';
 import type { Child } from '../../engine/child.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import type { Status } from '../../engine/status/stored.ts';
-import { generated } from '../data/secret.ts';
 import type { PublicEndpoints } from '../openstack/public-spec.ts';
 import { caSecretName, issuerRef, tlsModes, type Secured } from '../spec.ts';
 import type { CertificateStatus } from './api-certificate.ts';
 import { bundleOf, without } from './bundle.ts';
+import { certificateAuthority } from './ca.ts';
+import { certificateOptions } from './certificate-options.ts';
 
 /** TLS of all APIs of a cloud, which go from step to step together. */
 export const cloudTLS = z
@@ -16,6 +17,7 @@ export const cloudTLS = z
     enabled: z.boolean().default(false).describe('Whether the APIs speak TLS.'),
     issuerRef,
     caSecretName,
+    certificate: certificateOptions,
   })
   .prefault({})
   .describe(
@@ -28,14 +30,11 @@ export interface Cloud {
 }
 
 /** Signs the certificates of the APIs, where nobody has named another authority. */
-export const authority: Child<Cloud> = generated<Cloud>({
-  id: Certified.authority,
-  keys: {
-    'tls.key': { make: 'signing key', curve: 'P-256' },
-    'tls.crt': { make: 'certificate', of: 'tls.key', as: 'authority' },
-  },
-  unless: ({ tls }) => !tls.enabled || signerIn(tls) !== undefined,
-});
+export const authority: Child<Cloud> = certificateAuthority<Cloud>(
+  Certified.authority,
+  'ECDSA-P256',
+  ({ tls }) => !tls.enabled || signerIn(tls) !== undefined,
+);
 
 /**
  * What the API of this block is told, by how all of them are now. `needsPlain`: whether somebody calls them without TLS
@@ -62,7 +61,9 @@ export function securedBy(
     apis.map(([, live]) => live),
     own?.caBundle,
   );
-  return { tls: { mode, ...(signer ?? { caSecretName: childName(scope, authority.id) }), ...trust } };
+  const certificate = tls.enabled ? tls.certificate : own?.certificate;
+  const options = certificate === undefined ? {} : { certificate };
+  return { tls: { mode, ...(signer ?? { caSecretName: childName(scope, authority.id) }), ...options, ...trust } };
 }
 
 type Signer = Pick<Cloud['tls'], 'issuerRef' | 'caSecretName'>;

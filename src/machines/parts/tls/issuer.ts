@@ -5,7 +5,7 @@ import type { Scope } from '../../engine/scope.ts';
 import { applied, type Judgement } from '../applied.ts';
 import { optional } from '../optional.ts';
 import { currentOf, type Said } from '../said.ts';
-import { issuedId } from './signer.ts';
+import { commonNameOf, issuedId } from './signer.ts';
 import type { Secured } from '../spec.ts';
 
 /** What cert-manager is asked for, where the spec names an issuer. It renews it by itself. */
@@ -20,6 +20,8 @@ export function issued(names: (scope: Scope<Secured>) => readonly string[]): Chi
           secretName: self.nameIn(scope),
           issuerRef: scope.cr.spec.tls?.issuerRef,
           dnsNames: names(scope),
+          commonName: commonNameOf(scope, names(scope)),
+          ...optionalFields(scope),
           usages: ['digital signature', 'key encipherment', 'server auth'],
         },
       },
@@ -31,6 +33,20 @@ export function issued(names: (scope: Scope<Secured>) => readonly string[]): Chi
   return optional(child, ({ cr }) =>
     cr.spec.tls?.issuerRef === undefined ? { reason: 'NotNeeded', message: 'no issuer is named' } : undefined,
   );
+}
+
+/** The fields of a cert-manager Certificate for `tls.certificate`. Fields that the spec omits are left to cert-manager. */
+function optionalFields({ cr }: Scope<Secured>): object {
+  const { subject, durationHours, renewBeforeHours, keyType } = cr.spec.tls?.certificate ?? {};
+  const [, algorithm, size] = /^(\w+)-P?(\d+)$/.exec(keyType ?? '') ?? [];
+  return {
+    ...(subject === undefined ? {} : { subject }),
+    // cert-manager's webhook can rewrite durations in Go's canonical form, which would otherwise count as drift.
+    ...(durationHours === undefined ? {} : { duration: `${durationHours}h0m0s` }),
+    ...(renewBeforeHours === undefined ? {} : { renewBefore: `${renewBeforeHours}h0m0s` }),
+    // With the rotation policy Never, cert-manager refuses to change the type of an existing key.
+    ...(keyType === undefined ? {} : { privateKey: { algorithm, size: Number(size), rotationPolicy: 'Always' } }),
+  };
 }
 
 function judge({ cr }: Scope<Secured>, live: KubeObject): Judgement {

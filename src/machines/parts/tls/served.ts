@@ -3,7 +3,7 @@ import { isBelieved } from '../../engine/ownership.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
 import type { Text } from '../../engine/text.ts';
 import { bundleOf } from './bundle.ts';
-import { endOf, secretOf, type End } from './signer.ts';
+import { endOf, lifetimeOf, secretOf, type End } from './signer.ts';
 import type { Secured } from '../spec.ts';
 
 /** The Secret with the certificate of an API for who calls it inside. That for users outside is called `-tls`. */
@@ -24,7 +24,12 @@ export function servedBy(scope: Scope<Secured>): Served | undefined {
   if (secret?.certificates?.hasKey !== true || !isBelieved(scope, secret)) return undefined;
   const { chain, authorities } = secret.certificates;
   const [certificate] = chain;
-  return certificate && { certificate, authority: bundleOf(...authorities.map(({ pem }) => pem)), end: endOf(chain) };
+  if (certificate === undefined || secret.unfit !== undefined) return undefined;
+  return {
+    certificate,
+    authority: bundleOf(...authorities.map(({ pem }) => pem)),
+    end: endOf(chain, lifetimeOf(scope)),
+  };
 }
 
 /** Whom a service trusts when it calls an API: who has signed its own certificate, and whom it is told to. */

@@ -1,8 +1,9 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { CertificateView } from '../../engine/certificates.ts';
+import { Certified, type CertificateView, type Subject } from '../../engine/certificates.ts';
 import type { Finding, Generators } from '../../engine/child.ts';
 import { childName, type Scope, type SecretView } from '../../engine/scope.ts';
 import { bundleOf } from './bundle.ts';
+import { expiryOf, hour, leafLifetime, renewalTime, validityOf, type Lifetime } from './lifetime.ts';
 import type { Secured } from '../spec.ts';
 
 /** The certificate that an API could have now, by whoever the spec names to sign it. */
@@ -11,8 +12,8 @@ export interface Offer {
   readonly keys: Generators;
   /** Whom its clients have to trust, in PEM. */
   readonly authority: string;
-  /** Whether this one is it. */
-  readonly isTaken: (served: CertificateView) => boolean;
+  /** When the served certificate of the same CA must be replaced, in milliseconds since the epoch. 0 if it is outdated. */
+  readonly replaceAt: (served: CertificateView) => number;
   /** Why it is none that an API could answer with. */
   readonly fault: Fault | undefined;
 }
@@ -33,16 +34,53 @@ function byAuthority(scope: Scope<Secured>, names: readonly string[]): Offer {
   const chain = secret?.certificates?.chain ?? [];
   const authority = bundleOf(...chain.map(({ pem }) => pem));
   const by = { name, resourceVersion: secret?.metadata.resourceVersion };
+  const { certificate: options = {} } = scope.cr.spec.tls ?? {};
+  const { keyType = 'ECDSA-P256' } = options;
+  const lifetime = lifetimeOf(scope);
+  const subject = { ...builtInSubject(scope, commonNameOf(scope, names)), ...options.subject };
+  const request = { usage: 'server', subject, dnsNames: names, ...validityOf(scope.now, lifetime, chain) } as const;
+  const parameters = JSON.stringify({ subject, keyType, duration: lifetime.duration });
+  const stored = secretOf(scope, childName(scope, Certified.api))?.digests[parametersKey];
+  const isCurrent = (served: CertificateView): boolean =>
+    stored === scope.digest(base64(parameters)) && names.every((each) => served.names.includes(each));
   return {
     keys: {
-      'tls.key': { make: 'signing key', curve: 'P-256' },
-      'tls.crt': { make: 'certificate', of: 'tls.key', as: 'member', names, by },
+      'tls.key': { make: 'signing key', type: keyType },
+      'tls.crt': { make: 'certificate', of: 'tls.key', request, by },
       'ca.crt': { make: 'text', text: authority },
+      [parametersKey]: { make: 'text', text: parameters },
     },
     authority,
-    isTaken: (served) => served.notAfter === undefined && names.every((each) => served.names.includes(each)),
+    replaceAt: (served) => (isCurrent(served) ? renewalTime(scope.now, served, lifetime, chain) : 0),
     fault: faultOf(scope, name, 'named in spec.tls.caSecretName', chain, cannotSign(chain)),
   };
+}
+
+/** The key of the API's Secret that records how its certificate was requested, so that a change of the spec is detected. */
+const parametersKey = 'parameters.json';
+
+function base64(text: string): string {
+  return btoa(String.fromCodePoint(...new TextEncoder().encode(text)));
+}
+
+/** The default subject of the certificates that the operator issues. */
+export function builtInSubject({ namespace }: { readonly namespace: string }, commonName: string): Subject {
+  return { organizations: ['openstack-operator'], organizationalUnits: [namespace], commonName };
+}
+
+/** RFC 5280, appendix A.1. */
+const maxCommonName = 64;
+
+/** The common name of an API certificate. `names` are its DNS names. */
+export function commonNameOf({ cr }: Scope<Secured>, [dnsName = '']: readonly string[]): string {
+  return cr.spec.tls?.certificate?.commonName ?? (dnsName.length > maxCommonName ? dnsName.split('.')[0]! : dnsName);
+}
+
+/** The lifetime of an API certificate according to the spec. */
+export function lifetimeOf({ cr }: Scope<Secured>): Lifetime {
+  const { durationHours = leafLifetime.duration / hour, renewBeforeHours = durationHours / 3 } =
+    cr.spec.tls?.certificate ?? {};
+  return { duration: durationHours * hour, renewBefore: Math.round(renewBeforeHours * hour) };
 }
 
 function cannotSign(chain: readonly CertificateView[]): string | undefined {
@@ -75,9 +113,10 @@ function byIssuer(scope: Scope<Secured>, names: readonly string[]): Offer {
       'tls.key': { make: 'copy', of, key: 'tls.key' },
       'tls.crt': { make: 'copy', of, key: 'tls.crt' },
       'ca.crt': { make: 'text', text: authority },
+      [parametersKey]: { make: 'text', text: JSON.stringify({ copiedFrom: name }) },
     },
     authority,
-    isTaken: ({ pem }) => pem === chain[0]?.pem,
+    replaceAt: ({ pem }) => (pem === chain[0]?.pem ? Infinity : 0),
     fault: faultOf(scope, name, 'which cert-manager writes', chain, unfit()),
   };
 }
@@ -119,9 +158,19 @@ function faultOf(
     stalled: true,
   });
   if (chain.length === 0) return invalid("the key 'tls.crt' holds no certificates in PEM, or more than 8 KiB of them");
-  if (secret.certificates?.hasKey !== true)
-    return invalid("the key 'tls.key' does not hold the private key of its first certificate");
-  const end = endOf(chain);
+  const isNotPem = (key: string): boolean => secret.unfit?.includes(key) === true;
+  if (secret.certificates?.hasKey !== true) {
+    return invalid(
+      isNotPem('tls.key')
+        ? "the key 'tls.key' is not an unencrypted private key in PEM format; replace it"
+        : "the key 'tls.key' does not hold the private key of its first certificate",
+    );
+  }
+  if (unfit !== undefined && isNotPem('ca.crt') && secret.certificates.authorities.length === 0)
+    return invalid(
+      "the key 'ca.crt' holds no certificates in PEM format; replace it, or specify a Secret with the CA in tls.caSecretName",
+    );
+  const end = endOf(chain, lifetimeOf(scope));
   if (end !== undefined && end.at <= scope.now)
     return { reason: 'CertificateExpired', message: `${at}: ${end.of} has ended at ${end.time}`, by, stalled: true };
   if (unfit !== undefined) return invalid(unfit);
@@ -145,15 +194,17 @@ export interface End {
 const month = 30 * 86_400_000;
 
 /** A certificate ends with the first of those that it is signed by; undefined: none of them has an end. */
-export function endOf(chain: readonly CertificateView[]): End | undefined {
-  const at = Math.min(...chain.map(({ notAfter = Infinity }) => notAfter));
-  const first = chain.find(({ notAfter }) => notAfter === at);
+export function endOf(chain: readonly CertificateView[], { renewBefore }: Lifetime): End | undefined {
+  const at = expiryOf(chain);
+  // If a certificate expires together with its CA, the CA is the cause.
+  const first = chain.findLast(({ notAfter }) => notAfter === at);
   if (first === undefined) return undefined;
   return {
     of: first.isAuthority ? `the authority '${first.subject}'` : `the certificate for ${first.names[0] ?? 'no name'}`,
     at,
     time: `${new Date(at).toISOString().slice(0, 19)}Z`,
-    nearFrom: at - Math.min(month, Math.round((at - first.notBefore) / 6)),
+    nearFrom:
+      at - Math.min(month, Math.round((at - first.notBefore) / 6), first.isAuthority ? Infinity : renewBefore / 2),
   };
 }
 

@@ -1,0 +1,64 @@
+import { z } from 'zod';
+import { apiKeyTypes } from '../../engine/certificates.ts';
+import { refusedUnless, text } from '../validation.ts';
+
+/** Ten years. */
+const maxCertificateHours = 87_600;
+
+const subjectValues = (what: string, value: z.ZodString = z.string().min(1).max(64)) =>
+  z.array(value).min(1).max(4).optional().describe(`${what} of the subject.`);
+
+export const certificateOptions = z
+  .strictObject({
+    commonName: z
+      .string()
+      .min(1)
+      .max(64)
+      .optional()
+      .describe(
+        "Common name (CN) of the subject. Defaults to the DNS name of the API's Service, or to the Service name if the DNS name exceeds 64 characters.",
+      ),
+    subject: z
+      .strictObject({
+        organizations: subjectValues('Organizations (O)'),
+        organizationalUnits: subjectValues('Organizational units (OU)'),
+        countries: subjectValues(
+          'Countries (C)',
+          text(2, /^[A-Z]{2}$/, 'a country must be a two-letter code, such as DE'),
+        ),
+        provinces: subjectValues('States or provinces (ST)'),
+        localities: subjectValues('Localities (L)'),
+      })
+      .optional()
+      .describe('Other attributes of the subject.'),
+    durationHours: z
+      .int()
+      .min(1)
+      .max(maxCertificateHours)
+      .optional()
+      .describe(
+        'Lifetime in hours. A certificate never outlives its CA, and an issuer can shorten the lifetime. Defaults to 2160 (90 days).',
+      ),
+    renewBeforeHours: z
+      .int()
+      .min(1)
+      .max(maxCertificateHours - 1)
+      .optional()
+      .describe(
+        'How many hours before its expiry the certificate is renewed. Must be less than durationHours. Defaults to a third of the lifetime.',
+      ),
+    keyType: z
+      .enum(apiKeyTypes)
+      .optional()
+      .describe(
+        "Algorithm and size of the private key. Defaults to ECDSA-P256, or to cert-manager's default with issuerRef.",
+      ),
+  })
+  .meta(
+    refusedUnless({
+      rule: '!has(self.renewBeforeHours) || (has(self.durationHours) && self.renewBeforeHours < self.durationHours) || (!has(self.durationHours) && self.renewBeforeHours < 2160)',
+      message: 'renewBeforeHours must be less than durationHours, which defaults to 2160',
+    }),
+  )
+  .optional()
+  .describe('Subject, lifetime and key type of API certificates. A change reissues the certificates.');

@@ -1,0 +1,118 @@
+import { X509Certificate } from 'node:crypto';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Annotation } from '../../../src/machines/engine/annotations.ts';
+import { clusterOf } from '../../support/clusters.ts';
+import { installOperator, makeNamespace, rootSql } from '../support/cloud.ts';
+import { apply, get, kubectl, list, until, within } from '../support/kubectl.ts';
+
+/** Galera, RabbitMQ and OVN clusters on one node renew the certificates with which their members authenticate each other. */
+
+const namespace = 'cluster-certificates';
+
+const exec = (pod: string, ...command: string[]) => kubectl(['exec', '-n', namespace, pod, '--', ...command]);
+
+/** `connected` returns the number of members that one member is connected to, including itself. */
+const clusters = [
+  {
+    kind: 'MariaDB',
+    name: 'm',
+    set: 'm',
+    connected: async (pod: string) =>
+      Number((await rootSql(namespace, pod, "SHOW STATUS LIKE 'wsrep_cluster_size'")).split('\t')[1]),
+  },
+  {
+    kind: 'RabbitMQ',
+    name: 'q',
+    set: 'q',
+    connected: async (pod: string) => {
+      const status = await exec(pod, '/usr/lib/rabbitmq/bin/rabbitmqctl', '-q', 'cluster_status', '--formatter=json');
+      return (JSON.parse(status) as { running_nodes: string[] }).running_nodes.length;
+    },
+  },
+  {
+    kind: 'OVNNetwork',
+    name: 'o',
+    set: 'o-nb-db',
+    connected: async (pod: string) => {
+      const status = await exec(pod, 'ovs-appctl', '-t', '/run/ovn/ovnnb_db.ctl', 'cluster/status', 'OVN_Northbound');
+      // A connection that is not established is shown in parentheses.
+      return 1 + (/^Connections:.*$/m.exec(status)?.[0].match(/ ->\w+/g)?.length ?? 0);
+    },
+  },
+];
+
+beforeAll(async () => {
+  await installOperator();
+  await makeNamespace(namespace);
+});
+afterAll(() => kubectl(['delete', 'namespace', namespace, within(120)]));
+
+describe.concurrent.each(clusters)('$kind', ({ kind, name, set, connected }) => {
+  const members = [0, 1, 2].map((ordinal) => `${set}-${ordinal}`);
+  const secret = `${name}-transport`;
+
+  async function read(from: string, key: string): Promise<string> {
+    return atob(((await get(namespace, 'secret', from))?.['data'] as Record<string, string> | undefined)?.[key] ?? '');
+  }
+
+  async function memberPods() {
+    return (await list(namespace, 'pods')).filter(({ metadata }) => members.includes(metadata.name));
+  }
+
+  /** Waits until the resource is Ready with a leaf other than `before`, and trusts only the current CA. */
+  async function converged(step: string, before: string): Promise<void> {
+    const start = Date.now();
+    const isDone = async (): Promise<boolean> => {
+      const [leaf, bundle, ca] = await Promise.all([
+        read(secret, 'tls.crt'),
+        read(secret, 'ca.crt'),
+        read(`${secret}-ca`, 'tls.crt'),
+      ]);
+      if (leaf === '' || leaf === before || bundle !== ca) return false;
+      const workload = await get(namespace, 'statefulset', set);
+      const { updatedReplicas, readyReplicas, observedGeneration } = (workload?.['status'] ?? {}) as Record<
+        string,
+        number
+      >;
+      const expiry = `:${new X509Certificate(leaf).validToDate.getTime() / 1000}`;
+      const lists = (await memberPods()).map(({ metadata }) => metadata.annotations?.[Annotation.certificates] ?? '');
+      // MariaDB and RabbitMQ also have the CA of their server certificate.
+      const caCount = kind === 'OVNNetwork' ? 1 : 2;
+      const isCurrent = lists.every((ids) => ids.includes(expiry) && ids.split('ca:').length - 1 === caCount);
+      return (
+        isCurrent &&
+        observedGeneration === workload?.metadata.generation &&
+        updatedReplicas === 3 &&
+        readyReplicas === 3
+      );
+    };
+    await until(`${kind}: ${step}`, 900, isDone, 5000);
+    await kubectl(['wait', '-n', namespace, `${kind}/${name}`, '--for=condition=Ready', within(300)]);
+    for (const pod of members)
+      await until(`${pod} to be connected to all members`, 120, async () => (await connected(pod)) === 3, 2000);
+    console.log(`  ${kind}: ${step} after ${Math.round((Date.now() - start) / 1000)} s`);
+  }
+
+  async function change(step: string, action: () => Promise<unknown>): Promise<void> {
+    const leaf = await read(secret, 'tls.crt');
+    const uids = (await memberPods()).map(({ metadata }) => metadata.uid);
+    await action();
+    await converged(step, leaf);
+    expect((await memberPods()).filter(({ metadata }) => uids.includes(metadata.uid))).toEqual([]);
+  }
+
+  const rotate = (target: string) =>
+    kubectl(['annotate', '-n', namespace, kind, name, '--overwrite', `${Annotation.rotate}=${target}=${Date.now()}`]);
+
+  it('starts, renews its certificate, rolls over its CA and recovers from the loss of both', async () => {
+    const spec = { ...clusterOf[kind]?.(3), spread: 'Preferred' };
+    await apply({ apiVersion: 'openstack.k8s.io/v1alpha1', kind, metadata: { name, namespace }, spec });
+    await converged('started', '');
+    await change('renewed the certificate', () => rotate('transport'));
+    await change('rolled over the CA', () => rotate('transport-ca'));
+    // As after an expiry, the new members cannot connect to the old ones.
+    await change('recovered from the loss of both Secrets', () =>
+      kubectl(['delete', '-n', namespace, 'secret', `${secret}-ca`, secret]),
+    );
+  }, 2_400_000);
+});
