@@ -47,6 +47,7 @@ export function scenarios(
           'mariadb-config',
           'mariadb-root-password',
           'mariadb-tls',
+          'mariadb-tls-ca',
         ]);
         expect(await names('Service')).toEqual(['keystone-api', 'mariadb', 'memcached']);
         expect(await names('Deployment')).toEqual(['keystone-api', 'memcached']);

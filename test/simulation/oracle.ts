@@ -79,6 +79,7 @@ function textOf(api: SandboxApi, object: KubeObject, secrets: ReadonlyMap<string
   return (
     text
       .replaceAll(/[0-9a-f]{8}:[0-9a-f]{32}/g, '<digest>')
+      .replaceAll(/\b(ca|leaf):[0-9a-f]{12}(:[0-9a-f]{12}:\d+)?/g, '<$1 ID>')
       .replaceAll(/\d{4}-\d\d-\d\dT[0-9:.]+Z/g, '<time>')
       .replaceAll(/pvc-[0-9a-f-]{36}/g, '<volume>')
       .replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, (uid) => nameOfUid(api, uid))

@@ -67,6 +67,7 @@ describe('a newcomer types the lines of the page', () => {
           'PersistentVolumeClaim data-mariadb-0',
           'Secret mariadb-root-password',
           'Secret mariadb-tls',
+          'Secret mariadb-tls-ca',
         ].map((each) => `${each} in ${namespace}`),
         `Namespace ${operatorNamespace}`,
         ...[...madeByKubernetes, 'Lease openstack-operator', 'Secret openstack-operator-digest-key'].map(

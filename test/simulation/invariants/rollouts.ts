@@ -43,5 +43,6 @@ function secretsOf(truth: Truth, workload: KubeObject): readonly unknown[] {
 function withoutDigest(template: unknown): unknown {
   const copy = structuredClone(template) as { metadata?: { annotations?: Record<string, string> } };
   delete copy.metadata?.annotations?.[Annotation.config];
+  delete copy.metadata?.annotations?.[Annotation.certificates];
   return copy;
 }

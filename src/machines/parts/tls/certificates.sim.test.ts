@@ -372,7 +372,7 @@ describe('an API certificate', () => {
     async (options) => {
       await start(keystoneStack());
       const spec = { tls: { caSecretName: 'mine', certificate: options } };
-      await expect(cloud.apply('Keystone', 'keystone', spec)).rejects.toThrow('spec.tls.certificate');
+      await expect(cloud.apply('Keystone', 'keystone', spec)).rejects.toThrow('renewBeforeHours');
     },
   );
 
