@@ -331,6 +331,7 @@ spec:
                               items:
                                 type: string
                                 maxLength: 2
+                                pattern: ^[A-Z]{2}$
                                 x-kubernetes-validations:
                                   - rule: self.matches(r'^[A-Z]{2}$')
                                     message: a country must be a two-letter code, such as DE

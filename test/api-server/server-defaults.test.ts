@@ -59,7 +59,7 @@ async function reconcileInSandbox(kind: string, spec: object) {
   await admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { labels } });
   const status = { allocatable: { cpu: '1E', memory: '1e30', pods: '1k' } };
   for (const { name } of nodes) await admin.mergePatch(Builtin.Node, { name }, { status }, { subresource: 'status' });
-  const { key, certificate } = anAuthority();
+  const { key, certificate } = await anAuthority();
   const stringData = { 'tls.key': key, 'tls.crt': certificate };
   await admin.create(Builtin.Secret, {
     apiVersion: 'v1',
