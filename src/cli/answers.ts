@@ -3,7 +3,7 @@ import { storedStatus } from '../machines/engine/status/stored.ts';
 import { adviceFor, type Advice } from '../web/advice.ts';
 import { causeOf, objectOf, wayFrom, type Cause, type Ref } from '../web/cause.ts';
 import { lastChange, lastRotation, type Change } from '../web/past/changes.ts';
-import { sentenceOf, type Summary } from '../web/instances.ts';
+import { messageOf, type Summary } from '../web/instances.ts';
 import { keyFor } from '../web/keys.ts';
 import { lacksAmong } from '../web/lacks.ts';
 import { isMadeBy, stagesOf } from '../web/made.ts';
@@ -16,11 +16,11 @@ export interface Why {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
-  readonly standing: Summary['standing'];
+  readonly health: Summary['health'];
   readonly state: string;
   readonly since?: string;
   readonly available: Summary['available'];
-  readonly sentence: string;
+  readonly message: string;
   readonly steps: readonly { readonly name: string; readonly done: boolean; readonly message: string }[];
   readonly failures: number;
   readonly retryAt?: string;
@@ -38,7 +38,7 @@ export interface Why {
   /** All that wait for it, whether at once or by way of others. */
   readonly blocks: readonly string[];
   /** Others that the same object holds. */
-  readonly alike: readonly string[];
+  readonly similar: readonly string[];
   readonly advice?: Advice;
 }
 
@@ -50,18 +50,18 @@ export function whyOf(entry: Entry, all: readonly Entry[], pod?: PodReport): Why
   const end = rootOf(entry, all);
   const object = summary.ready === 'True' ? undefined : summary.cause;
   const advice = adviceFor(withPod(end.summary, pod), { container: pod?.container, operator: homeOf(cr) });
-  const { namespace, name, standing, state, since, available, failures, retryAt } = summary;
+  const { namespace, name, health, state, since, available, failures, retryAt } = summary;
   const wasReadyUntil = summary.ready === 'True' ? undefined : endOfReady(end);
   const changed = changeOf(end, all);
   return {
     kind: summary.kind,
     namespace,
     name,
-    standing,
+    health,
     state,
     ...(since === undefined ? {} : { since }),
     available,
-    sentence: sentenceOf(summary),
+    message: messageOf(summary),
     steps: kind.stepNames.flatMap((step) => {
       const condition = conditions.find(({ type }) => type === step);
       return condition === undefined
@@ -77,7 +77,7 @@ export function whyOf(entry: Entry, all: readonly Entry[], pod?: PodReport): Why
     ...(wasReadyUntil === undefined ? {} : { wasReadyUntil }),
     ...(changed === undefined ? {} : { changed }),
     blocks: all.filter((other) => other !== entry && isHeldBy(other, entry, all)).map(nameOf),
-    alike: [],
+    similar: [],
     ...(advice === undefined || summary.ready === 'True' ? {} : { advice }),
   };
 }
@@ -111,7 +111,7 @@ export function mergedAlike(roots: readonly Why[]): Why[] {
   return [...groups.values()].flatMap(([first, ...others]) => {
     if (first === undefined) return [];
     const blocks = new Set([first, ...others].flatMap((why) => why.blocks));
-    return [{ ...first, blocks: [...blocks], alike: others.map(({ kind, name }) => `${kind}/${name}`) }];
+    return [{ ...first, blocks: [...blocks], similar: others.map(({ kind, name }) => `${kind}/${name}`) }];
   });
 }
 
@@ -174,7 +174,7 @@ export interface Trace {
   readonly name: string;
   /** Of the resource above, that makes it. */
   readonly step?: string;
-  readonly standing?: string;
+  readonly health?: string;
   readonly state?: string;
   readonly waitingFor?: string;
   /** False: something refers to it, and it is not there. */
@@ -194,7 +194,7 @@ export function traceOf(entry: Entry, all: readonly Entry[]): Trace {
 function traced(entry: Entry, all: readonly Entry[], seen: Set<Entry>): Trace {
   const isFirst = seen.size === 0;
   const isShut = !isFirst && (seen.has(entry) || entry.summary.ready === 'True');
-  const { kind, name, namespace, standing, state, waitingFor, ready } = entry.summary;
+  const { kind, name, namespace, health, state, waitingFor, ready } = entry.summary;
   const isAgain = seen.has(entry);
   seen.add(entry);
   const uses = (isShut ? [] : belowOf(entry, all)).flatMap(({ step, ...ref }): Trace[] => {
@@ -208,7 +208,7 @@ function traced(entry: Entry, all: readonly Entry[], seen: Set<Entry>): Trace {
   return {
     kind,
     name,
-    standing,
+    health,
     state,
     ...(waitingFor === undefined ? {} : { waitingFor }),
     exists: true,

@@ -85,7 +85,7 @@ export function pick(kinds: readonly Kind[], entries: readonly Entry[], words: r
 
 /**
  * The one of a kind behind what is named: itself, or what a control plane of that name has made; the only one where nothing
- * is named. `lack` ends the sentence about what has none.
+ * is named. `lack` ends the message about what has none.
  */
 export function pickBehind(
   { cli: { kinds }, all, words }: Pick<CloudVerb, 'cli' | 'all' | 'words'>,

@@ -6,7 +6,7 @@ import { plain } from '../kube/plain.ts';
 import { storedStatus } from '../machines/engine/status/stored.ts';
 import { adminPasswordIn } from '../machines/parts/openstack/identity.ts';
 import type { Secured } from '../machines/parts/spec.ts';
-import { sentenceOf } from '../web/instances.ts';
+import { messageOf } from '../web/instances.ts';
 import { pickBehind, type CloudVerb } from './cloud.ts';
 import { admin } from './verify/admin-pod.ts';
 
@@ -38,7 +38,7 @@ export async function cloudsYaml({ isInternal, ...asked }: CloudsYaml): Promise<
   const stored = storedStatus(cr);
   const lack = stored?.conditions.find(({ type, status }) => needed.includes(type) && status !== 'True');
   if (stored === undefined || lack !== undefined)
-    return refuse(`nobody can log in to Keystone/${name} now: ${lack?.message ?? sentenceOf(summary)}\n${remedy}`);
+    return refuse(`nobody can log in to Keystone/${name} now: ${lack?.message ?? messageOf(summary)}\n${remedy}`);
   const { spec, status } = cr as KubeObject & Keystone;
   const { secret, key } = adminPasswordIn(name, spec);
   const password = await valueIn(client, { namespace, name: secret }, key);

@@ -28,9 +28,7 @@ export async function readWithDoubt(
   );
   const isSilent = ({ cr }: Entry): boolean => ['silent', 'absent'].includes(pulses.get(homeOf(cr))?.is ?? '');
   return {
-    all: all.map((entry) =>
-      isSilent(entry) ? { ...entry, summary: { ...entry.summary, standing: 'unknown' } } : entry,
-    ),
+    all: all.map((entry) => (isSilent(entry) ? { ...entry, summary: { ...entry.summary, health: 'unknown' } } : entry)),
     doubts: doubts.join(''),
     heard: [...pulses.values()].flatMap((pulse) => (pulse.is === 'there' ? [pulse.at] : [])).sort()[0],
   };

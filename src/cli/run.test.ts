@@ -52,7 +52,7 @@ describe('kubectl openstack', () => {
     expectWording();
     expect(await say('why', 'keystone/keystone')).toBe(1);
     expectWording();
-    expect(await jsonOf('why', 'keystone/keystone')).toMatchObject({ standing: 'unknown' });
+    expect(await jsonOf('why', 'keystone/keystone')).toMatchObject({ health: 'unknown' });
   });
 
   it('says of an operator that speaks no more since when, and vouches for nothing', async () => {
@@ -70,7 +70,7 @@ describe('kubectl openstack', () => {
     expect(out).toMatch(/^\? Keystone\/keystone .*Ready/m);
     expectWording();
     expect(await say('status', '-o', 'json')).toBe(1);
-    expect(JSON.parse(out)).toMatchObject({ items: [{ standing: 'unknown' }, {}, {}] });
+    expect(JSON.parse(out)).toMatchObject({ items: [{ health: 'unknown' }, {}, {}] });
     expect(err).toMatch(/^\? .*1h0m/);
   });
 
@@ -119,7 +119,7 @@ describe('kubectl openstack', () => {
     expect(out).toContain('kubectl -n default describe pod/mariadb-0');
     expect(await say('why', '-o', 'json')).toBe(2);
     expect(JSON.parse(out)).toMatchObject({
-      items: [{ name: 'mariadb', standing: 'failed', pod: { name: 'mariadb-0' }, blocks: ['Keystone/keystone'] }],
+      items: [{ name: 'mariadb', health: 'failed', pod: { name: 'mariadb-0' }, blocks: ['Keystone/keystone'] }],
     });
     expect(await say('why', 'keystone')).toBe(1);
     expect(out).toContain('MariaDB/mariadb → Pod/mariadb-0');
@@ -217,8 +217,8 @@ describe('kubectl openstack', () => {
     expect(await say('why', 'keystones', 'keystone')).toBe(2);
     await say('why', 'keystone/keystone', '-o', 'json');
     expect(JSON.parse(out)).toMatchObject({
-      sentence: waits(),
-      standing: 'failed',
+      message: waits(),
+      health: 'failed',
       failures: 1,
       retryAt: expect.any(String),
       blockedBy: 'Job/keystone-db-sync',

@@ -352,9 +352,9 @@ async function ui(cli: Cli, client: KubeClient, where: readonly string[], port: 
 
 /** 0 is said only of what is known to be Ready now. */
 function exitCodeOf(entries: readonly Entry[]): number {
-  const codes = entries.map(({ summary: { standing, ready, stalled } }) => {
-    if (stalled || standing === 'failed' || standing === 'person') return 2;
-    return ready === 'True' && standing !== 'unknown' ? 0 : 1;
+  const codes = entries.map(({ summary: { health, ready, stalled } }) => {
+    if (stalled || health === 'failed' || health === 'actionRequired') return 2;
+    return ready === 'True' && health !== 'unknown' ? 0 : 1;
   });
   return Math.max(0, ...codes);
 }

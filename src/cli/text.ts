@@ -1,9 +1,9 @@
 import { plain } from '../kube/plain.ts';
 import type { Advice } from '../web/advice.ts';
 import type { Happening } from '../web/past/happenings.ts';
-import { isOpen, readyIn, sentenceOf, type Summary } from '../web/instances.ts';
+import { isOpen, readyIn, messageOf, type Summary } from '../web/instances.ts';
 import { keyFor } from '../web/keys.ts';
-import { glyphs, words, type Standing } from '../web/standing.ts';
+import { glyphs, words, type Health } from '../web/health.ts';
 import type { Trace, Why } from './answers.ts';
 import type { Entry } from './cloud.ts';
 import type { Pulse } from './operator.ts';
@@ -12,11 +12,11 @@ export function statusText(entries: readonly Entry[], now: number, withNamespace
   const isAllReady = entries.every(({ summary }) => summary.ready === 'True' && summary.available !== 'False');
   const rows = entries.map(({ summary }) => [
     ...(withNamespace ? [summary.namespace] : []),
-    `${glyphs[summary.standing]} ${summary.kind}/${summary.name}`,
+    `${glyphs[summary.health]} ${summary.kind}/${summary.name}`,
     summary.state,
     ...(isAllReady ? [] : [answers[summary.available]]),
     summary.since === undefined ? '' : span(now - Date.parse(summary.since)),
-    isOpen(summary) ? sentenceOf(summary) : '',
+    isOpen(summary) ? messageOf(summary) : '',
   ]);
   const head = ['  RESOURCE', 'STATE', ...(isAllReady ? [] : ['AVAILABLE']), 'FOR', 'WAITS FOR'];
   return `${headlineOf(entries)}\n\n${table([[...(withNamespace ? ['NAMESPACE'] : []), ...head], ...rows])}`;
@@ -27,7 +27,7 @@ const answers = { True: 'yes', False: 'no', Unknown: '?' } as const;
 /** What nobody has looked at counts neither way. */
 function headlineOf(entries: readonly Entry[]): string {
   const summaries = entries.map(({ summary }) => summary);
-  const known = summaries.filter(({ standing }) => standing !== 'unknown');
+  const known = summaries.filter(({ health }) => health !== 'unknown');
   const [ready, all] = [readyIn(known), summaries.length];
   if (known.length === 0) return `${readyIn(summaries)} of ${all} resources were Ready; how they are now nobody knows`;
   const doubted = known.length < all ? `; of ${all - known.length} nobody knows` : '';
@@ -49,27 +49,27 @@ export function whyText(why: Why, now: number): string {
   const steps = table(
     why.steps.map(({ name, done, message }) => [
       `  ${done ? glyphs.done : glyphs.failed} ${name}`,
-      message === why.sentence ? 'as above' : message,
+      message === why.message ? 'as above' : message,
     ]),
   );
-  return plain([headOf(why, now), why.sentence, '', steps, restOf(why, now)].join('\n').trimEnd()) + '\n';
+  return plain([headOf(why, now), why.message, '', steps, restOf(why, now)].join('\n').trimEnd()) + '\n';
 }
 
 /** Of a whole cloud: a block for each cause, with all that it holds up. */
 export function whyAllText(roots: readonly Why[], entries: readonly Entry[], now: number): string {
   if (roots.length === 0) return `${headlineOf(entries)}\n`;
   const causes = roots.length === 1 ? 'one cause' : `${roots.length} causes, the most urgent first`;
-  const blocks = roots.map((why) => [headOf(why, now), why.sentence, restOf(why, now)].join('\n').trimEnd());
+  const blocks = roots.map((why) => [headOf(why, now), why.message, restOf(why, now)].join('\n').trimEnd());
   return plain([`${headlineOf(entries)}: ${causes}`, ...blocks].join('\n\n')) + '\n';
 }
 
-function headOf({ standing, kind, name, state, since, available, failures, retryAt }: Why, now: number): string {
+function headOf({ health, kind, name, state, since, available, failures, retryAt }: Why, now: number): string {
   const time = since === undefined ? '' : ` for ${span(now - Date.parse(since))}`;
   const left = retryAt === undefined ? undefined : Date.parse(retryAt) - now;
   const retry = left === undefined ? '' : left > 0 ? `, next in ${span(left)}` : ', next now';
-  const serves = standing !== 'done' && available === 'True' ? ', and serves all the same' : '';
+  const serves = health !== 'done' && available === 'True' ? ', and serves all the same' : '';
   const tries = failures > 0 ? `   failed tries: ${failures}${retry}` : '';
-  return `${glyphs[standing]} ${kind}/${name}  ${words[standing]}, in state ${state}${time}${serves}${tries}`;
+  return `${glyphs[health]} ${kind}/${name}  ${words[health]}, in state ${state}${time}${serves}${tries}`;
 }
 
 const acts = {
@@ -80,7 +80,7 @@ const acts = {
 } as const;
 
 /** What is behind it, whom it holds up, and what to do. */
-function restOf({ cause, root, pod, blocks, alike, advice, ...why }: Why, now: number): string {
+function restOf({ cause, root, pod, blocks, similar, advice, ...why }: Why, now: number): string {
   const way = [
     ...[...(cause?.through ?? []), ...(root === undefined ? [] : [root])].map(({ kind, name }) => `${kind}/${name}`),
     ...(pod === undefined ? [] : [`Pod/${pod.name}`]),
@@ -91,7 +91,7 @@ function restOf({ cause, root, pod, blocks, alike, advice, ...why }: Why, now: n
       'held by',
       root === undefined || way.at(-1) === `${why.kind}/${why.name}` ? undefined : [...new Set(way)].join(' → '),
     ],
-    ['because', why.sentence.includes(cause?.sentence ?? '') ? undefined : cause?.sentence],
+    ['because', why.message.includes(cause?.message ?? '') ? undefined : cause?.message],
     ['since', root === undefined ? undefined : when(root.since, now)],
     [
       'last end',
@@ -104,9 +104,9 @@ function restOf({ cause, root, pod, blocks, alike, advice, ...why }: Why, now: n
     ['change', changeText(why, now)],
     [
       'next',
-      root === undefined ? undefined : acts[root.needs === 'Time' && why.standing === 'failed' ? 'Retry' : root.needs],
+      root === undefined ? undefined : acts[root.needs === 'Time' && why.health === 'failed' ? 'Retry' : root.needs],
     ],
-    ['alike', alike.length === 0 ? undefined : alike.join(', ')],
+    ['alike', similar.length === 0 ? undefined : similar.join(', ')],
     ['holds up', blocks.length === 0 ? undefined : blocks.join(', ')],
   ];
   const told = table(rows.flatMap(([name, value]) => (value === undefined ? [] : [[`  ${name}`, value]])));
@@ -167,10 +167,10 @@ export function silenceText(pulse: Pulse, advice: Advice, now: number): string {
 }
 
 export function traceText(trace: Trace, indent = ''): string {
-  const { kind, name, standing, state, waitingFor, uses, heldBy } = trace;
+  const { kind, name, health, state, waitingFor, uses, heldBy } = trace;
   const inner = `${indent}   `;
   const says = waitingFor === undefined ? '' : `  ${waitingFor}`;
-  const glyph = glyphs[(standing ?? 'failed') as Standing];
+  const glyph = glyphs[(health ?? 'failed') as Health];
   const head = !trace.exists
     ? trace.step === undefined
       ? `${glyph} ${kind}/${name}  does not exist`
@@ -232,7 +232,7 @@ export function changesText(
   const place = ({ namespace, kind, name }: Summary): string =>
     `${withNamespace ? `${namespace}  ` : ''}${kind}/${name}`;
   const lineOf = ({ summary }: Entry): string =>
-    `${glyphs[summary.standing]} ${place(summary)}  ${summary.state}${summary.waitingFor === undefined ? '' : `  ${summary.waitingFor}`}`;
+    `${glyphs[summary.health]} ${place(summary)}  ${summary.state}${summary.waitingFor === undefined ? '' : `  ${summary.waitingFor}`}`;
   const old = new Set(before.map(lineOf));
   const still = new Set(after.map(({ summary }) => keyFor(summary)));
   const lines = [

@@ -1,8 +1,8 @@
 import type { KubeObject } from '../kube/object.ts';
 import { plain } from '../kube/plain.ts';
 import { FINALIZER, Label, MANAGED_BY } from '../machines/engine/annotations.ts';
-import { sentenceOf } from '../web/instances.ts';
-import { glyphs } from '../web/standing.ts';
+import { messageOf } from '../web/instances.ts';
+import { glyphs } from '../web/health.ts';
 import { usesOf } from './answers.ts';
 import type { Entry } from './cloud.ts';
 import { ownerOf } from './held.ts';
@@ -66,9 +66,9 @@ export function heldText({ summary, cr }: Entry): string {
       : strangers.length > 0 && !finalizers.includes(FINALIZER)
         ? `is held by the finalizer ${strangers.join(', ')}, which is not the operator's`
         : isSeen
-          ? sentenceOf(summary)
+          ? messageOf(summary)
           : 'the operator has not seen that it is being deleted: does it run? kubectl get pods -n openstack-operator';
-  return plain(`${glyphs[summary.standing]} ${summary.kind}/${summary.name} is still there: ${why}\n`);
+  return plain(`${glyphs[summary.health]} ${summary.kind}/${summary.name} is still there: ${why}\n`);
 }
 
 /** What no resource has any more. */

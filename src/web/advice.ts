@@ -5,7 +5,7 @@ import type { Summary } from './instances.ts';
 
 /** What to do, for one resource. */
 export const Advice = z.object({
-  about: z.string().describe('In a sentence'),
+  about: z.string().describe('One sentence'),
   commands: z.array(z.string()).describe('That help to see more, or to mend it'),
 });
 export type Advice = z.infer<typeof Advice>;

@@ -13,7 +13,7 @@ describe('causeOf', () => {
       name,
       namespace: 'ns',
       uid: key,
-      standing: isReady ? 'done' : 'waiting',
+      health: isReady ? 'done' : 'waiting',
       state: 'Deployed',
       ready: isReady ? 'True' : 'False',
       available: isReady ? 'True' : 'False',
@@ -54,8 +54,8 @@ describe('causeOf', () => {
         { kind: 'Placement', name: 'p' },
         { kind: 'Keystone', name: 'k' },
       ],
-      standing: 'waiting',
-      sentence: 'Job/k-sync is what it waits for',
+      health: 'waiting',
+      message: 'Job/k-sync is what it waits for',
       object: { kind: 'Job', name: 'k-sync' },
       reason: 'JobFailed',
       since: '2026-01-01T00:00:00Z',
@@ -72,7 +72,7 @@ describe('causeOf', () => {
     expect(cause(key)).toBeUndefined();
   });
 
-  it('reads nothing out of the sentence of a status that has no cause', () =>
+  it('reads nothing out of the message of a status that has no cause', () =>
     expect(cause('Glance/old')).toBeUndefined());
 
   it('goes to no resource that is Ready by now', () => expect(cause('Glance/late')).toBeUndefined());

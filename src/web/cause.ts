@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { needs } from '../machines/engine/status/needs.ts';
-import { sentenceOf, type Summary } from './instances.ts';
+import { messageOf, type Summary } from './instances.ts';
 import { keyFor } from './keys.ts';
-import { standings } from './standing.ts';
+import { healthValues } from './health.ts';
 
 export const Ref = z.object({ kind: z.string(), name: z.string() });
 export type Ref = z.infer<typeof Ref>;
@@ -10,8 +10,8 @@ export type Ref = z.infer<typeof Ref>;
 /** Where the way ends that begins with what a resource waits for. */
 export const Cause = z.object({
   through: z.array(Ref).describe('Resources, each of which waits for the next one; where the way ends comes last'),
-  standing: z.enum(standings).describe('How that last one stands'),
-  sentence: z.string().describe('What its status says'),
+  health: z.enum(healthValues).describe('How that last one stands'),
+  message: z.string().describe('What its status says'),
   object: Ref.optional().describe('The object that decides it, where that is not the resource itself'),
   reason: z.string().optional(),
   since: z.string().optional().describe('RFC 3339'),
@@ -43,11 +43,11 @@ export function causeOf(summary: Summary, find: (ref: Ref) => Summary | undefine
   const last = way.at(-1);
   if (last === undefined) return undefined;
   const object = objectOf(last);
-  const { standing, cause } = last;
+  const { health, cause } = last;
   return {
     through: way.map(({ kind, name }) => ({ kind, name })),
-    standing,
-    sentence: sentenceOf(last),
+    health,
+    message: messageOf(last),
     ...(object === undefined ? {} : { object }),
     ...(cause === undefined ? {} : { reason: cause.reason, since: cause.since, needs: cause.needs }),
   };

@@ -1,13 +1,13 @@
 import { z } from 'zod';
 import type { KubeObject } from '../kube/object.ts';
 import type { Kind } from '../machines/engine/kind.ts';
-import { sentenceOf, summaryOf } from './instances.ts';
-import { standings } from './standing.ts';
+import { messageOf, summaryOf } from './instances.ts';
+import { healthValues } from './health.ts';
 
 export const Child = z.object({
   kind: z.string(),
   name: z.string(),
-  standing: z.enum(standings),
+  health: z.enum(healthValues),
   says: z.string().optional().describe('Summary of the status. Absent for kinds that report none.'),
 });
 export type Child = z.infer<typeof Child>;
@@ -44,15 +44,15 @@ export function childOf(object: KubeObject, kinds: readonly Kind[]): Child {
   const ours = kinds.find(({ declaration }) => declaration.kind === kind);
   if (ours !== undefined) {
     const summary = summaryOf(ours, object);
-    return { kind, name: metadata.name, standing: summary.standing, says: sentenceOf(summary) };
+    return { kind, name: metadata.name, health: summary.health, says: messageOf(summary) };
   }
   const said =
     metadata.deletionTimestamp === undefined
       ? sayings[kind]?.(status, object)
       : (['active', 'is being deleted'] as const);
-  if (said === undefined) return { kind, name: metadata.name, standing: 'done' };
-  const [standing, says] = said;
-  return { kind, name: metadata.name, standing, says };
+  if (said === undefined) return { kind, name: metadata.name, health: 'done' };
+  const [health, says] = said;
+  return { kind, name: metadata.name, health, says };
 }
 
 /** The container of a Pod that is in trouble: the first that waits, has failed, or does not answer. */
@@ -67,7 +67,7 @@ export function troubledContainer(pod: KubeObject): string | undefined {
 /** What a container waits for as it begins. */
 const begins = new Set(['PodInitializing', 'ContainerCreating']);
 
-type Saying = readonly [Child['standing'], string];
+type Saying = readonly [Child['health'], string];
 
 const sayings: Readonly<Record<string, (status: Status, object: KubeObject) => Saying>> = {
   Pod: (status) => {

@@ -99,7 +99,7 @@ describe('who may list Keystones, and not what belongs to them', () => {
     mayPatch = false;
     const path = `${keystone}/whatif?spec=${encodeURIComponent('replicas: 2')}`;
     expect(await errorOn(path)).toContain('reader cannot patch keystones');
-    expect((await pages.ask(path)).text).not.toContain('class="sentence active"');
+    expect((await pages.ask(path)).text).not.toContain('class="message active"');
   });
 
   it('learns by no question how a resource does that they may not see', async () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Kind } from '../machines/engine/kind.ts';
 import { kinds } from '../machines/index.ts';
-import { matches, page, sentenceOf, sorted, summaryOf, type Summary } from './instances.ts';
+import { matches, page, messageOf, sorted, summaryOf, type Summary } from './instances.ts';
 import { keyFor } from './keys.ts';
 
 const keystone = kinds.find(({ declaration }) => declaration.kind === 'Keystone') as Kind;
@@ -38,7 +38,7 @@ describe('summaryOf', () => {
       {},
     ],
     [
-      'person',
+      'actionRequired',
       { conditions: [ready('False', 'InvalidSpec'), { type: 'Stalled', status: 'True', reason: 'InvalidSpec' }] },
       {},
     ],
@@ -47,8 +47,8 @@ describe('summaryOf', () => {
       { conditions: [ready('False', 'Paused')], machine },
       { annotations: { 'openstack.k8s.io/paused': 'true' } },
     ],
-  ])('is %s', (standing, status, metadata) => {
-    expect(summary(status, metadata).standing).toBe(standing);
+  ])('is %s', (health, status, metadata) => {
+    expect(summary(status, metadata).health).toBe(health);
   });
 
   it('tells what the status says, and nothing that it does not', () => {
@@ -103,12 +103,12 @@ describe('a status that nobody keeps up to date', () => {
     ['was just changed', seen(1), soon, 'done'],
     ['was changed, and not looked at since', seen(1), late, 'unknown'],
     ['is as it was looked at', seen(2), late, 'done'],
-  ])('one that %s', (_, status, now, standing) => {
-    expect(spoken(status, now, { managedFields }).standing).toBe(standing);
+  ])('one that %s', (_, status, now, health) => {
+    expect(spoken(status, now, { managedFields }).health).toBe(health);
   });
 
   it('says so', () => {
-    const [changed, neverSeen] = [spoken(seen(1), late, { managedFields }), spoken(undefined, late)].map(sentenceOf);
+    const [changed, neverSeen] = [spoken(seen(1), late, { managedFields }), spoken(undefined, late)].map(messageOf);
     expect(new Set([changed, neverSeen, '']).size).toBe(3);
   });
 });
@@ -151,7 +151,7 @@ describe('lists', () => {
     [{ kind: 'keystone' }, 3],
     [{ namespace: 'other' }, 0],
     [{ state: 'Pending' }, 6],
-    [{ standing: 'active' }, 6],
+    [{ health: 'active' }, 6],
     [{ waitingOn: 'Job/a-db-sync' }, 2],
     [{ waitingOn: 'Job/a-db' }, 0],
     [{ q: 'KEYSTONE db-sync' }, 3],

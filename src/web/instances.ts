@@ -7,7 +7,7 @@ import { needs, type Needs } from '../machines/engine/status/needs.ts';
 import { storedStatus } from '../machines/engine/status/stored.ts';
 import { lastChange } from './past/changes.ts';
 import { keyFor } from './keys.ts';
-import { standings, type Standing } from './standing.ts';
+import { healthValues, type Health } from './health.ts';
 
 /** A resource in a line, from its status alone: what `kubectl get` could say. */
 export const Summary = z.object({
@@ -15,10 +15,10 @@ export const Summary = z.object({
   namespace: z.string(),
   name: z.string(),
   uid: z.string(),
-  standing: z
-    .enum(standings)
+  health: z
+    .enum(healthValues)
     .describe(
-      'done: Ready; failed: it is tried again by itself; person: only a person can mend it; waiting: for another resource; unknown: no operator has looked at it',
+      'done: Ready; failed: it is tried again by itself; actionRequired: only a person can mend it; waiting: for another resource; unknown: no operator has looked at it',
     ),
   state: z.string().describe("The machine's state, such as DBSynced or Deleting.Stopped"),
   since: z.string().optional().describe('When it came to that state, RFC 3339'),
@@ -74,7 +74,7 @@ export function summaryOf(kind: Kind, cr: KubeObject, now?: number): Summary {
   const { needs, reason } = status?.cause ?? {};
   // Its Pods do not answer, and nobody asked for that.
   const isDown = reason === 'Degraded' && available !== 'True';
-  const standing = standingOf({
+  const health = healthOf({
     ready: ready?.status === 'True',
     needs: isDown ? 'Retry' : needs,
     stalled,
@@ -86,7 +86,7 @@ export function summaryOf(kind: Kind, cr: KubeObject, now?: number): Summary {
     namespace: metadata.namespace ?? '',
     name: metadata.name,
     uid: metadata.uid ?? '',
-    standing: isUnseen ? 'unknown' : standing,
+    health: isUnseen ? 'unknown' : health,
     state: status?.machine.state ?? 'Pending',
     ...(since === undefined ? {} : { since }),
     ready: ready?.status ?? 'Unknown',
@@ -115,17 +115,17 @@ function unseenSince(cr: KubeObject, observed: number): number | undefined {
   return at === undefined ? undefined : Date.parse(at);
 }
 
-function standingOf(it: {
+function healthOf(it: {
   ready: boolean;
   needs: Needs | undefined;
   stalled: boolean;
   failures: number;
   paused: boolean;
-}): Standing {
+}): Health {
   if (it.paused) return 'paused';
   if (it.ready) return 'done';
   if (it.needs === 'Dependency') return 'waiting';
-  if (it.stalled || it.needs === 'Person') return 'person';
+  if (it.stalled || it.needs === 'Person') return 'actionRequired';
   return it.failures > 0 || it.needs === 'Retry' ? 'failed' : 'active';
 }
 
@@ -145,20 +145,20 @@ function text(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined;
 }
 
-/** Why it is not Ready, in one sentence; the same on a page, in the API and on the command line. */
-export function sentenceOf({ waitingFor, ready, standing, generation, observedGeneration }: Summary): string {
+/** Why it is not Ready, in one message; the same on a page, in the API and on the command line. */
+export function messageOf({ waitingFor, ready, health, generation, observedGeneration }: Summary): string {
   if (ready === 'Unknown') return waitingFor ?? 'no operator has looked at it yet';
-  if (standing === 'unknown' && observedGeneration < generation)
+  if (health === 'unknown' && observedGeneration < generation)
     return 'its spec has changed, and no operator has looked at it since';
   return (
     waitingFor ??
-    (standing === 'unknown' ? 'it was Ready when an operator looked last' : 'it is Ready and waits for nothing')
+    (health === 'unknown' ? 'it was Ready when an operator looked last' : 'it is Ready and waits for nothing')
   );
 }
 
 /** Something stands between it and Ready as it is wanted now. */
-export function isOpen({ ready, standing, generation, observedGeneration }: Summary): boolean {
-  return ready !== 'True' || (standing === 'unknown' && observedGeneration < generation);
+export function isOpen({ ready, health, generation, observedGeneration }: Summary): boolean {
+  return ready !== 'True' || (health === 'unknown' && observedGeneration < generation);
 }
 
 /** That is what it waits for right now, as its status has it as data. */
@@ -176,18 +176,18 @@ export const Filter = z.strictObject({
   kind: z.string().optional(),
   namespace: z.string().optional(),
   state: z.string().optional().describe('The state, or a compound one around it'),
-  standing: z.enum(standings).optional(),
+  health: z.enum(healthValues).optional(),
   waitingOn: z.string().optional().describe('Kind/name of what it waits for'),
   q: z.string().max(200).optional().describe('Words in its name or in what it waits for'),
 });
 export type Filter = z.infer<typeof Filter>;
 
 export function matches(summary: Summary, filter: Filter): boolean {
-  const { kind, namespace, state, standing, waitingOn, q } = filter;
+  const { kind, namespace, state, health, waitingOn, q } = filter;
   if (kind !== undefined && summary.kind.toLowerCase() !== kind.toLowerCase()) return false;
   if (namespace !== undefined && summary.namespace !== namespace) return false;
   if (state !== undefined && summary.state !== state && !summary.state.startsWith(`${state}.`)) return false;
-  if (standing !== undefined && summary.standing !== standing) return false;
+  if (health !== undefined && summary.health !== health) return false;
   const [on = '', name = ''] = waitingOn?.split('/') ?? [];
   if (waitingOn !== undefined && !waitsFor(summary, { kind: on, name })) return false;
   const said = `${summary.kind}/${summary.namespace}/${summary.name} ${summary.waitingFor ?? ''}`.toLowerCase();

@@ -55,15 +55,15 @@ it.each([
     /^Job\/cloud-keystone-db-sync$/,
   ],
 ])(
-  'status, API, page and command line say one sentence under %s, and lead to its cause',
+  'status, API, page and command line say one message under %s, and lead to its cause',
   async (fault, holds, way, object) => {
     await holdUp(fault, holds);
     const said = waitingFor('OpenStackControlPlane', 'cloud');
     const { body } = await ask(`/api/v1${whole}/why`);
     const { text } = await ask(whole);
     const why = await printed('why', 'oscp/cloud');
-    expect(body['sentence']).toBe(said);
-    expect(visibleText(/<p[^>]*id="sentence"[^>]*>(.*?)<\/p>/s.exec(text)?.[1] ?? '')).toBe(said);
+    expect(body['message']).toBe(said);
+    expect(visibleText(/<p[^>]*id="message"[^>]*>(.*?)<\/p>/s.exec(text)?.[1] ?? '')).toBe(said);
     expect(why.split('\n')[1]).toBe(said);
     const cause = body['cause'] as {
       through: { kind: string; name: string }[];
@@ -98,10 +98,10 @@ describe('one that waits for Placement, and Nova with it', () => {
   it('follows the way over several resources', async () => {
     const { body } = await ask('/api/v1/instances/Nova/default/cloud-nova/why');
     expect(body).toMatchObject({
-      sentence: mentioning('Placement/cloud-placement', waitingFor('Placement', 'cloud-placement')),
+      message: mentioning('Placement/cloud-placement', waitingFor('Placement', 'cloud-placement')),
       cause: {
         through: [{ kind: 'Placement', name: 'cloud-placement' }],
-        sentence: mentioning('Deployment/cloud-placement-api', 0, 1),
+        message: mentioning('Deployment/cloud-placement-api', 0, 1),
         object: { kind: 'Deployment', name: 'cloud-placement-api' },
       },
     });
@@ -141,7 +141,7 @@ describe('one that waits for Placement, and Nova with it', () => {
     expect(items).toContainEqual({
       kind: 'Nova',
       name: 'cloud-nova',
-      standing: 'waiting',
+      health: 'waiting',
       says: waitingFor('Nova', 'cloud-nova'),
     });
     const { uses } = (await ask('/api/v1/dependencies')).body as { uses: object[] };

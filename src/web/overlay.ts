@@ -6,7 +6,7 @@ import type { Geometry } from './diagram/geometry.ts';
 import type { Overlay, StateMark } from './diagram/svg.ts';
 import type { Coverage } from './diagrams.ts';
 import { summaryOf, type Summary } from './instances.ts';
-import { words } from './standing.ts';
+import { words } from './health.ts';
 import type { Way } from './why.ts';
 
 /** One resource on its machine: where it is, what it has done, and which arrows its guards hold. */
@@ -15,9 +15,9 @@ export function liveOverlay(geometry: Geometry, summary: Summary, ways: readonly
   const at = order.indexOf(summary.state);
   const states: Record<string, StateMark> = {};
   for (const done of at > 0 ? order.slice(0, at) : []) states[done] = { is: 'done', note: 'done' };
-  states[summary.state] = { is: summary.standing, note: words[summary.standing], isHere: true };
+  states[summary.state] = { is: summary.health, note: words[summary.health], isHere: true };
   const compound = summary.state.split('.')[0];
-  if (compound !== undefined && compound !== summary.state) states[compound] = { is: summary.standing, note: '' };
+  if (compound !== undefined && compound !== summary.state) states[compound] = { is: summary.health, note: '' };
   const edges: Record<string, 'taken' | 'open' | 'held'> = {};
   const drawn = (from: string, to: string): string | undefined =>
     geometry.edges.find((edge) => edge.arrows.some((arrow) => arrow.from === from && arrow.to === to))?.id;

@@ -2,17 +2,17 @@ import { expect, it } from 'vitest';
 import type { Summary } from './instances.ts';
 import { storiesOf } from './stories.ts';
 
-const summary = (name: string, standing: Summary['standing'], available: Summary['available']): Summary => ({
+const summary = (name: string, health: Summary['health'], available: Summary['available']): Summary => ({
   kind: 'Glance',
   namespace: 'default',
   name,
   uid: name,
-  standing,
+  health,
   state: 'Ready',
   ready: 'False',
   available,
   reason: 'Degraded',
-  stalled: standing === 'person',
+  stalled: health === 'actionRequired',
   paused: false,
   failures: 0,
   generation: 1,
@@ -22,9 +22,9 @@ const summary = (name: string, standing: Summary['standing'], available: Summary
 it('tells first of what no longer serves, then of what serves all the same, then of what is under way', () => {
   const all = [
     summary('comes-up', 'active', 'False'),
-    summary('has-one-member-less', 'person', 'True'),
+    summary('has-one-member-less', 'actionRequired', 'True'),
     summary('is-out', 'failed', 'False'),
-    summary('is-out-until-you-act', 'person', 'False'),
+    summary('is-out-until-you-act', 'actionRequired', 'False'),
   ];
   expect(storiesOf(all).map(({ root }) => root.name)).toEqual([
     'is-out-until-you-act',

@@ -1,7 +1,7 @@
 import { wayFrom, type Ref } from './cause.ts';
 import type { Summary } from './instances.ts';
 import { keyFor } from './keys.ts';
-import type { Standing } from './standing.ts';
+import type { Health } from './health.ts';
 
 /** One root cause, and all that waits for it. */
 export interface Story {
@@ -10,20 +10,20 @@ export interface Story {
   readonly holdsUp: readonly Summary[];
 }
 
-const order: readonly Standing[] = ['person', 'failed', 'unknown', 'active', 'waiting', 'paused', 'done'];
+const order: readonly Health[] = ['actionRequired', 'failed', 'unknown', 'active', 'waiting', 'paused', 'done'];
 
 /** Sorts what is wrong: what no longer serves, what serves all the same, what is under way; of each, what needs a person first. */
 export function byUrgency(a: Urgency, b: Urgency): number {
   return rankOf(a) - rankOf(b) || b.holdsUp - a.holdsUp;
 }
 
-interface Urgency extends Pick<Summary, 'standing' | 'available'> {
+interface Urgency extends Pick<Summary, 'health' | 'available'> {
   /** How many others wait for it. */
   readonly holdsUp: number;
 }
 
-function rankOf({ standing, available }: Urgency): number {
-  const rank = order.indexOf(standing);
+function rankOf({ health, available }: Urgency): number {
+  const rank = order.indexOf(health);
   const isWrong = rank <= order.indexOf('unknown');
   return isWrong && available !== 'True' ? rank : rank + order.length;
 }

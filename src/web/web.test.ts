@@ -63,7 +63,7 @@ describe('the API', () => {
     const second = await ask(
       `/api/v1/instances?limit=2&continue=${(first.body['metadata'] as { continue: string }).continue}`,
     );
-    expect(second.body['items']).toMatchObject([{ kind: 'Keystone', standing: 'done', state: 'Ready' }]);
+    expect(second.body['items']).toMatchObject([{ kind: 'Keystone', health: 'done', state: 'Ready' }]);
     const etag = first.headers.get('etag') ?? '';
     expect(await statusUnless(`${pages.url}/api/v1/instances?limit=2`, etag)).toBe(304);
     await cloud.apply('Memcached', 'another');
@@ -76,7 +76,7 @@ describe('the API', () => {
     await cloud.clock.advance(5_000);
     const { body } = await ask(`/api/v1${keystone}/why`);
     expect(body).toMatchObject({
-      sentence: (cloud.cr('Keystone', 'keystone')!['status'] as { waitingFor: string }).waitingFor,
+      message: (cloud.cr('Keystone', 'keystone')!['status'] as { waitingFor: string }).waitingFor,
       state: 'SecretsReady',
       blockedBy: [{ kind: 'MariaDB', name: 'mariadb' }],
     });
@@ -117,7 +117,7 @@ describe('the API', () => {
       says: string;
     }[];
     const says: unknown = expect.stringMatching(/\S/);
-    expect(children).toContainEqual({ kind: 'Job', name: 'keystone-db-sync', standing: 'done', says });
+    expect(children).toContainEqual({ kind: 'Job', name: 'keystone-db-sync', health: 'done', says });
     const svg = await ask(`/api/v1${keystone}/graph.svg`);
     expect(svg.headers.get('content-type')).toBe('image/svg+xml; charset=utf-8');
     expect(svg.text).toMatch(/class="state done here"\s+data-state="Ready"/);

@@ -9,7 +9,7 @@ import type { Reader } from './access/access.ts';
 import { Advice, adviceFor } from './advice.ts';
 import { Cause, causeOf, objectOf, Ref, wayFrom } from './cause.ts';
 import { troubledContainer } from './children.ts';
-import { sentenceOf, summaryOf, waitsFor, type Summary } from './instances.ts';
+import { messageOf, summaryOf, waitsFor, type Summary } from './instances.ts';
 
 export const Term = z.object({
   term: z.string(),
@@ -42,7 +42,7 @@ export const Step = z.object({
 
 /** Why a resource is where it is: by the very evaluation that decides. */
 export const Why = z.object({
-  sentence: z.string().describe('What status.waitingFor says; of a Ready one that it waits for nothing'),
+  message: z.string().describe('What status.waitingFor says; of a Ready one that it waits for nothing'),
   state: z.string(),
   ways: z.array(Way).describe('Every arrow out of the state, with all of its terms'),
   steps: z.array(Step),
@@ -69,7 +69,7 @@ export function whyOf(view: OperatorView, reader: Reader, kind: Kind, cr: KubeOb
   const cause = causeOf(summary, find);
   const advice = adviceOn(view, reader, wayFrom(summary, find).at(-1) ?? summary);
   const common = {
-    sentence: sentenceOf(summary),
+    message: messageOf(summary),
     attempts,
     blocks: blockedOn(view, reader, kind, cr),
     ...(cause === undefined ? {} : { cause }),

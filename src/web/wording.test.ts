@@ -48,7 +48,7 @@ it.each([
   ['too much text', whatIf(`image: ${'a'.repeat(3000)}`)],
 ])('preview of %s', async (_, path) => {
   const { text } = await pages.ask(path);
-  expect(visibleText(/<p class="sentence .*?<\/p>/s.exec(text)![0])).toMatchSnapshot();
+  expect(visibleText(/<p class="message .*?<\/p>/s.exec(text)![0])).toMatchSnapshot();
 });
 
 it.each([

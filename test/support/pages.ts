@@ -81,5 +81,5 @@ export function statusUnless(url: string, etag: string): Promise<number | undefi
 
 /** Returns the text of the paragraph in which a page reports an error (`failed`) or a prediction (`active`). */
 export function sentenceIn(page: string, type: 'failed' | 'active'): string {
-  return visibleText(new RegExp(`<p class="sentence ${type}">(.*?)</p>`, 's').exec(page)?.[1] ?? '');
+  return visibleText(new RegExp(`<p class="message ${type}">(.*?)</p>`, 's').exec(page)?.[1] ?? '');
 }

@@ -57,14 +57,14 @@ it('the root cause is one click away, and when it is mended the page follows to 
   await page.locator('#cause a').click();
   await page.waitForURL(/Neutron\/openstack\/cloud-neutron$/);
   // The reason alternates between ErrImagePull and ImagePullBackOff.
-  await page.locator('#sentence', { hasText: /Deployment\/cloud-neutron-server\b.*BackOff/ }).waitFor();
+  await page.locator('#message', { hasText: /Deployment\/cloud-neutron-server\b.*BackOff/ }).waitFor();
   await page.goto(stage.url + path);
   stage.world.faults.end(fault);
   await until('it is Ready', () => stateOf(stage.cr('OpenStackControlPlane', 'cloud')) === 'Ready');
   await page.locator('.diagram .here[data-state="Ready"]').waitFor();
   await page.locator('#services .card.done').nth(8).waitFor();
   expect(numbersIn(await page.locator('#services h2').innerText())).toEqual([9, 9]);
-  expect(await page.locator('#sentence.done').innerText()).toBe(await stage.message(path));
+  expect(await page.locator('#message.done').innerText()).toBe(await stage.message(path));
   expect(await page.locator('#cause').count()).toBe(0);
   expect(troubles).toEqual([]);
   await context.close();

@@ -55,7 +55,7 @@ it('A5, A6: a bring-up is followed live: each state as it comes, with no reload,
   const places = after.seen.filter((state) => state !== '').map((state) => order.indexOf(state));
   expect([...places].sort((a, b) => a - b)).toEqual(places);
   expect(places.length).toBeGreaterThan(2);
-  expect(await page.locator('#sentence.done').innerText()).toBe(await stage.message(keystone));
+  expect(await page.locator('#message.done').innerText()).toBe(await stage.message(keystone));
   expect(troubles).toEqual([]);
   await context.close();
   await stage.close();
@@ -72,7 +72,7 @@ it('A8: why names the term that is false, the fact, its value and the object; an
   expect(await no.locator('code').allTextContents()).toEqual(['done(DBCreated)', 'DBCreated.is', 'blocked', 'done']);
   const link = page.locator('.card a', { hasText: 'MariaDB/mariadb' });
   expect(await link.getAttribute('href')).toBe('/instances/MariaDB/openstack/mariadb');
-  expect(await page.locator('#sentence').innerText()).toBe(await stage.message(keystone));
+  expect(await page.locator('#message').innerText()).toBe(await stage.message(keystone));
   expect(await page.locator('[data-edge="SecretsReady>DBCreated"]').getAttribute('class')).toContain('held');
   await stage.apply('MariaDB');
   await stage.apply('Memcached');

@@ -51,7 +51,7 @@ it('A3: without a script the overview, a machine and a resource say what they ha
   await page.goto(`${stage.url}/machines/Keystone`);
   expect(await page.locator('a[data-state="Ready"]').getAttribute('aria-label')).toMatch(/^Ready\D+1\D*$/);
   await page.goto(stage.url + keystone);
-  expect(await page.locator('#sentence.done').innerText()).toBe(await stage.message(keystone));
+  expect(await page.locator('#message.done').innerText()).toBe(await stage.message(keystone));
   expect(await page.locator('.diagram .here').getAttribute('data-state')).toBe('Ready');
   await context.close();
 });
@@ -161,7 +161,7 @@ it('A12: to ask what if writes nothing', async () => {
 
 it('A13: an address shows the same again', async () => {
   const { page, context } = await pageOn(browser);
-  for (const path of ['/instances?kind=Keystone&standing=done', `${keystone}?seq=1`, '/machines/MariaDB']) {
+  for (const path of ['/instances?kind=Keystone&health=done', `${keystone}?seq=1`, '/machines/MariaDB']) {
     await page.goto(stage.url + path);
     const seen = (): Promise<string> => page.locator('main').innerText();
     const shape = (text: string): string => text.replaceAll(/\d+ (s|min)|\d\d:\d\d/g, 'then');

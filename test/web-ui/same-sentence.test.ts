@@ -185,7 +185,7 @@ it.each(causes)(
         return [
           status().waitingFor ?? '',
           fromApi,
-          await page.locator('#sentence').innerText(),
+          await page.locator('#message').innerText(),
           printed.split('\n')[1] ?? '',
         ];
       };

@@ -151,7 +151,7 @@ export class Stage {
 
   /** Returns the status message that the HTTP API reports for the resource at `path`. */
   async message(path: string): Promise<string> {
-    return (await this.json<{ sentence: string }>(`${path}/why`)).sentence;
+    return (await this.json<{ message: string }>(`${path}/why`)).message;
   }
 
   /** As if the process had ended. */

@@ -66,7 +66,7 @@ async function get(path: string, cookie: string) {
 }
 
 /** The class of the paragraph in which a page reports an error. */
-const failure = 'class="sentence failed"';
+const failure = 'class="message failed"';
 
 describe('signing in', () => {
   it('is asked of who opens a page, and said to who asks the API', async () => {

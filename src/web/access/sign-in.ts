@@ -94,7 +94,7 @@ function sameOrigin(request: Request, _response: Response, next: NextFunction): 
 
 function signIn(trouble?: string): Page {
   const body = html`<h1>Sign in</h1>
-    ${trouble === undefined ? '' : html`<p class="sentence failed">${trouble}</p>`}
+    ${trouble === undefined ? '' : html`<p class="message failed">${trouble}</p>`}
     <form method="post" action="/sign-in">
       <label>Token<input type="password" name="token" autocomplete="off" required size="60" /></label>
       <p><button>Sign in</button></p>

@@ -109,10 +109,10 @@ async function read(): Promise<void> {
   const next = new DOMParser().parseFromString(text, 'text/html').querySelector('main');
   const main = document.querySelector('main');
   if (next === null || main === null) return;
-  const before = document.querySelector('#sentence')?.textContent;
+  const before = document.querySelector('#message')?.textContent;
   morph(main, next);
   tellTimes();
-  const after = document.querySelector('#sentence')?.textContent;
+  const after = document.querySelector('#message')?.textContent;
   if (live !== null && after !== undefined && after !== before) live.textContent = `● ${after ?? ''}`.slice(0, 120);
 }
 

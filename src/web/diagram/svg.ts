@@ -1,10 +1,10 @@
 import { html, raw, type Html } from '../html.ts';
-import type { Standing } from '../standing.ts';
+import type { Health } from '../health.ts';
 import { sizes, textWidth, type Geometry, type PlacedEdge, type PlacedNode, type Point } from './geometry.ts';
 import { icons } from './icons.ts';
 
 export interface StateMark {
-  readonly is?: Standing;
+  readonly is?: Health;
   /** A word or a number below its name. */
   readonly note?: string;
   readonly href?: string;
@@ -155,7 +155,7 @@ export const diagramStyle = `
 .diagram .name { font-size: ${sizes.title}px; font-weight: 600; }
 .diagram .note { font-size: ${sizes.note}px; }
 .diagram .icon { fill: none; stroke: var(--text); stroke-width: 2; stroke-linecap: round; stroke-linejoin: round; }
-.diagram .person > rect { fill: var(--failed-tint); stroke: var(--failed); stroke-width: 4; }
+.diagram .actionRequired > rect { fill: var(--failed-tint); stroke: var(--failed); stroke-width: 4; }
 .diagram .unknown > rect { stroke-dasharray: 4 4; }
 .diagram .label text { font-size: ${sizes.label}px; fill: var(--line); }
 .diagram .label > rect { fill: var(--paper); stroke: none; }

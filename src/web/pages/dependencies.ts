@@ -6,7 +6,7 @@ import { levelsOf, withoutImplied, type PlacedLine } from '../diagram/levels.ts'
 import { html, type Html } from '../html.ts';
 import type { Summary } from '../instances.ts';
 import { keyFor, parseKey } from '../keys.ts';
-import { words } from '../standing.ts';
+import { words } from '../health.ts';
 import type { Page } from './page.ts';
 import { linkTo } from './row.ts';
 
@@ -21,7 +21,7 @@ function choice(all: readonly Summary[]): Page {
     .map(([name, members]) => ({
       name,
       count: members.length,
-      open: members.filter(({ standing }) => standing !== 'done').length,
+      open: members.filter(({ health }) => health !== 'done').length,
     }))
     .sort((a, b) => b.open - a.open || (a.name < b.name ? -1 : 1));
   const body = html`<h1>Dependencies</h1>
@@ -38,9 +38,7 @@ export function dependencies(context: WebContext, reader: Reader, namespace: str
   if (all.length > most && namespace === undefined) return choice(all);
   const { instances: found, uses } = dependenciesOf(context, reader, namespace);
   // What is not Ready is what people come here for.
-  const instances = [...found]
-    .sort((a, b) => Number(a.standing === 'done') - Number(b.standing === 'done'))
-    .slice(0, most);
+  const instances = [...found].sort((a, b) => Number(a.health === 'done') - Number(b.health === 'done')).slice(0, most);
   const body = html`<h1>Dependencies</h1>
     ${instances.length === 0 ? html`<p>There is no resource yet.</p>` : html`<p class="note">Each resource is built on those to the left of it. A thick dashed line leads to what is being waited for.</p>`}
     ${found.length > most ? html`<p class="note">${most} of ${found.length} are shown, those that are not Ready first. <a href="/instances?namespace=${namespace}">All</a></p>` : ''}
@@ -90,7 +88,7 @@ function picture(members: readonly Summary[], uses: readonly Use[]): Html {
       const own = told.filter(({ from }) => from === key);
       const label = [
         `${kind}/${name}`,
-        summary === undefined ? 'does not exist' : words[summary.standing],
+        summary === undefined ? 'does not exist' : words[summary.health],
         ...own.map(
           (use) => `${isWaiting(use) ? 'waiting for' : 'built on'} ${parseKey(use.to).kind}/${parseKey(use.to).name}`,
         ),
@@ -99,11 +97,11 @@ function picture(members: readonly Summary[], uses: readonly Use[]): Html {
         <path
           class="icon"
           transform="translate(${x + 9} ${y + 14}) scale(1.1)"
-          d="${icons[summary?.standing ?? 'unknown']}"
+          d="${icons[summary?.health ?? 'unknown']}"
         />
         <text class="name" x="${x + 34}" y="${y + 20}">${kind}</text>
         <text class="note" x="${x + 34}" y="${y + 37}">${summary === undefined ? 'does not exist' : cut(name)}</text>`;
-      const marks = `state ${summary?.standing ?? 'failed'} ${awaited.has(key) ? 'awaited' : ''}`;
+      const marks = `state ${summary?.health ?? 'failed'} ${awaited.has(key) ? 'awaited' : ''}`;
       return summary === undefined
         ? html`<g class="${marks}" role="img" aria-label="${label}">${body}</g>`
         : html`<a class="${marks}" href="${linkTo(summary)}" aria-label="${label}">${body}</a>`;

@@ -25,7 +25,7 @@ export async function events(context: WebContext, reader: Reader, asked: Asked, 
       Of ${summary.kind}/${summary.name} and of what belongs to it, the newest first. Kubernetes forgets them after an
       hour; <a href="${here}">what it went through</a> is remembered for longer.
     </p>
-    ${typeof told === 'string' ? html`<p class="sentence failed">They could not be read: ${told}</p>` : told.length === 0 ? html`<p>Nothing was told.</p>` : table(['When', 'Type', 'About', 'Reason', 'Says', 'Times', 'By'], told.map(rowOf))}`;
+    ${typeof told === 'string' ? html`<p class="message failed">They could not be read: ${told}</p>` : told.length === 0 ? html`<p>Nothing was told.</p>` : table(['When', 'Type', 'About', 'Reason', 'Says', 'Times', 'By'], told.map(rowOf))}`;
   return { title: `Events: ${summary.kind}/${summary.name}`, path: '/instances', body };
 }
 

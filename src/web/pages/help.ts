@@ -1,14 +1,14 @@
 import { html } from '../html.ts';
-import { standings } from '../standing.ts';
+import { healthValues } from '../health.ts';
 import type { Page } from './page.ts';
 import { pill } from './row.ts';
 
 const meanings = {
-  active: 'work is in progress; the sentence says on what',
+  active: 'work is in progress; the message says on what',
   done: 'Ready: every step is done and works',
   waiting: 'it is waiting for another resource',
   failed: 'a try has failed, and is tried again by itself',
-  person: 'only a person can mend it; its page says how',
+  actionRequired: 'only a person can mend it; its page says how',
   unknown: 'no operator has looked at it',
   paused: 'a person asked for no more changes',
 } as const;
@@ -18,7 +18,7 @@ export function help(): Page {
     <h2>How a resource stands</h2>
     <table>
       <tbody>
-        ${standings.map(
+        ${healthValues.map(
           (one) =>
             html`<tr>
               <td>${pill(one)}</td>

@@ -39,7 +39,7 @@ export async function instance(
   const history = historyOf(cr);
   const past = seq === undefined ? undefined : history[seq];
   const shown: Summary =
-    past === undefined ? summary : { ...summary, state: past.to, standing: past.to === 'Ready' ? 'done' : 'active' };
+    past === undefined ? summary : { ...summary, state: past.to, health: past.to === 'Ready' ? 'done' : 'active' };
   const overlay = liveOverlay(
     geometry,
     shown,
@@ -56,10 +56,10 @@ export async function instance(
       <a href="/instances?namespace=${summary.namespace}">${summary.namespace}</a>
     </p>
     <h1>
-      ${summary.kind}/${summary.name} ${pill(summary.standing)} <span class="note">state</span>
+      ${summary.kind}/${summary.name} ${pill(summary.health)} <span class="note">state</span>
       <span class="mono">${summary.state}</span>
     </h1>
-    <p class="sentence ${summary.standing}" id="sentence">${linked(context, reader, cr, why.sentence)}</p>
+    <p class="message ${summary.health}" id="message">${linked(context, reader, cr, why.message)}</p>
     ${lacksOf(kind, cr).map((message) => html`<p class="lack">${linked(context, reader, cr, message)}</p>`)}
     ${rootCause(why, summary.namespace)} ${past === undefined ? todo(why.advice) : ''}
     <p class="note">
@@ -83,7 +83,7 @@ export async function instance(
     }
     <div class="columns">
       <section aria-label="Diagram">
-        ${past === undefined ? takeAlong(`/api/v1${here}/graph`, `${summary.kind}-${summary.name}`) : html`<p class="sentence active">As it was at ${clock(past.at)}: ${past.from} → ${past.to}, because ${past.why}. <a href="${here}">Back to now</a></p>`}
+        ${past === undefined ? takeAlong(`/api/v1${here}/graph`, `${summary.kind}-${summary.name}`) : html`<p class="message active">As it was at ${clock(past.at)}: ${past.from} → ${past.to}, because ${past.why}. <a href="${here}">Back to now</a></p>`}
         <div class="picture" id="picture">${raw(renderSvg(geometry, overlay))}</div>
         <h2>What happened</h2>
         ${passed(here, history, seq, geometry)}
@@ -94,7 +94,7 @@ export async function instance(
         ${childrenTable(
           children.map((child) => childOf(child, context.view.kinds)),
           summary.namespace,
-          (sentence) => linked(context, reader, cr, sentence),
+          (message) => linked(context, reader, cr, message),
           ours,
         )}
         ${leftOut(hidden, summary.namespace)}
@@ -135,14 +135,14 @@ function leftOut(kinds: readonly string[], namespace: string): Html | '' {
 /** One click away from where it began. */
 function rootCause({ cause }: Why, namespace: string): Html | '' {
   if (cause === undefined) return '';
-  const { through, standing, object } = cause;
+  const { through, health, object } = cause;
   const links = through.map(({ kind, name }, index) => {
     const link = html`<a href="${linkTo({ kind, namespace, name })}">${kind}/${name}</a>`;
     return index === through.length - 1 ? html`<strong>${link}</strong>` : html`${link} → `;
   });
   return html`<p id="cause">
     Root cause: ${links}
-    ${pill(standing)}${object === undefined ? '' : html` → <strong>${object.kind}/${object.name}</strong>`}
+    ${pill(health)}${object === undefined ? '' : html` → <strong>${object.kind}/${object.name}</strong>`}
   </p>`;
 }
 
@@ -172,9 +172,10 @@ function whyPanel(why: Why, summary: Summary, ours: readonly string[]): Html {
   </div>`;
 }
 
-function stays({ ready, state, standing }: Summary): string {
+function stays({ ready, state, health }: Summary): string {
   if (ready === 'True') return 'Nothing is left to do.';
-  if (standing === 'person') return 'Every step is done. It is Ready again once somebody has mended what is wrong.';
+  if (health === 'actionRequired')
+    return 'Every step is done. It is Ready again once somebody has mended what is wrong.';
   return state === 'Degraded'
     ? 'Every step is done. It is Ready again by itself as soon as what it waits for works.'
     : 'It does not move on from here by itself.';

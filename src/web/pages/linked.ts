@@ -8,16 +8,16 @@ import { linkTo } from './row.ts';
 /** As an object is named. */
 const named = /\b[A-Z][A-Za-z]+\/[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?/g;
 
-/** A sentence about `cr` as it is, in which the names of resources lead to their pages. */
-export function linked({ view }: WebContext, reader: Reader, cr: KubeObject, sentence: string): Html {
+/** A message about `cr` as it is, in which the names of resources lead to their pages. */
+export function linked({ view }: WebContext, reader: Reader, cr: KubeObject, message: string): Html {
   const { namespace = '' } = cr.metadata;
   let at = 0;
   const parts: Html[] = [];
-  for (const { 0: text, index } of sentence.matchAll(named)) {
+  for (const { 0: text, index } of message.matchAll(named)) {
     const [kind = '', name = ''] = text.split('/');
     if (seenAs(view, reader, namespace, { kind, name }) === undefined) continue;
-    parts.push(html`${sentence.slice(at, index)}<a href="${linkTo({ kind, namespace, name })}">${text}</a>`);
+    parts.push(html`${message.slice(at, index)}<a href="${linkTo({ kind, namespace, name })}">${text}</a>`);
     at = index + text.length;
   }
-  return html`${parts}${sentence.slice(at)}`;
+  return html`${parts}${message.slice(at)}`;
 }

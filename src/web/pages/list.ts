@@ -2,7 +2,7 @@ import type { Reader } from '../access/access.ts';
 import { summaries, type WebContext } from '../context.ts';
 import { html } from '../html.ts';
 import { page, type Filter } from '../instances.ts';
-import { standings, words } from '../standing.ts';
+import { healthValues, words } from '../health.ts';
 import type { Page } from './page.ts';
 import { tableOf } from './row.ts';
 
@@ -42,8 +42,8 @@ export function list(context: WebContext, reader: Reader, filter: Filter, after:
         </select></label
       >
       <label
-        >Status<select name="standing">
-          ${option('', filter.standing, 'anything')}${standings.map((one) => option(one, filter.standing, words[one]))}
+        >Status<select name="health">
+          ${option('', filter.health, 'anything')}${healthValues.map((one) => option(one, filter.health, words[one]))}
         </select></label
       >
       <label>State<input name="state" value="${filter.state ?? ''}" size="14" /></label>

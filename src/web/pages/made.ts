@@ -4,9 +4,9 @@ import type { Reader } from '../access/access.ts';
 import type { Ref } from '../cause.ts';
 import type { WebContext } from '../context.ts';
 import { html, type Html } from '../html.ts';
-import { sentenceOf, summaryOf } from '../instances.ts';
+import { messageOf, summaryOf } from '../instances.ts';
 import { isMadeBy, kindsIn, stagesOf, type Member, type Stage } from '../made.ts';
-import type { Standing } from '../standing.ts';
+import type { Health } from '../health.ts';
 import { linked } from './linked.ts';
 import { linkTo, pill } from './row.ts';
 
@@ -33,7 +33,7 @@ export function madeSection(context: WebContext, reader: Reader, kind: Kind, cr:
     <h2>
       Services by phase
       <span class="segments" aria-hidden="true"
-        >${members.map((member) => html`<i class="${standingOf(member) ?? 'later'}"></i>`)}</span
+        >${members.map((member) => html`<i class="${healthOf(member) ?? 'later'}"></i>`)}</span
       >
       <span class="note"
         >${readyOf(members)} of ${members.length}
@@ -67,16 +67,16 @@ interface Whole {
 function card(
   member: Member,
   link: (ref: Ref) => Html,
-  text: (sentence: string) => Html,
+  text: (message: string) => Html,
   release: string | undefined,
 ): Html {
   const { kind, name, summary, waitsFor, holdsUp } = member;
   if (summary === undefined)
     return html`<div class="card later"><strong>${kind}/${name}</strong> <span class="note">not made yet</span></div>`;
   const isReady = summary.ready === 'True';
-  const says = waitsFor === undefined ? text(sentenceOf(summary)) : html`waiting for ${link(waitsFor)}`;
-  return html`<div class="card ${summary.standing}">
-    <strong>${link(member)}</strong> ${pill(summary.standing)}
+  const says = waitsFor === undefined ? text(messageOf(summary)) : html`waiting for ${link(waitsFor)}`;
+  return html`<div class="card ${summary.health}">
+    <strong>${link(member)}</strong> ${pill(summary.health)}
     ${release === undefined ? '' : html`<span class="mono">${release}</span>`}
     ${summary.state === 'Ready' ? '' : html`<span class="mono">${summary.state}</span>`}
     ${isReady ? '' : html`<p>${says}</p>`}
@@ -86,16 +86,16 @@ function card(
 
 /** The worst that any of them does, and how many are done. */
 function stagePill({ members }: Stage): Html {
-  const seen = members.flatMap((member) => standingOf(member) ?? []);
+  const seen = members.flatMap((member) => healthOf(member) ?? []);
   if (seen.length === 0) return html`<span class="note">not begun</span>`;
-  const order: readonly Standing[] = ['person', 'failed', 'unknown', 'paused', 'active', 'waiting', 'done'];
+  const order: readonly Health[] = ['actionRequired', 'failed', 'unknown', 'paused', 'active', 'waiting', 'done'];
   const worst = seen.length < members.length ? 'active' : 'done';
-  const standing = order.find((one) => seen.includes(one) && one !== 'done') ?? worst;
-  return pill(standing, `${readyOf(members)} of ${members.length}`);
+  const health = order.find((one) => seen.includes(one) && one !== 'done') ?? worst;
+  return pill(health, `${readyOf(members)} of ${members.length}`);
 }
 
-function standingOf({ summary }: Member): Standing | undefined {
-  return summary?.standing;
+function healthOf({ summary }: Member): Health | undefined {
+  return summary?.health;
 }
 
 function readyOf(members: readonly Member[]): number {

@@ -8,7 +8,7 @@ import { readyIn, summaryOf, type Summary } from '../instances.ts';
 import { keyFor, placeOf } from '../keys.ts';
 import { lacksAmong } from '../lacks.ts';
 import { isMadeBy, kindsIn } from '../made.ts';
-import { standings, words } from '../standing.ts';
+import { healthValues, words } from '../health.ts';
 import { storiesOf, type Story } from '../stories.ts';
 import { outagesOf } from '../past/down-time.ts';
 import { spansOf } from '../past/timeline.ts';
@@ -162,12 +162,12 @@ function kindCard({ declaration: { kind, about } }: Kind, mine: readonly Summary
     ${
       mine.length === 0
         ? html`<span class="note">none</span>`
-        : standings.map((standing) => {
-            const count = mine.filter((summary) => summary.standing === standing).length;
+        : healthValues.map((health) => {
+            const count = mine.filter((summary) => summary.health === health).length;
             return count === 0
               ? ''
-              : html`<a href="/instances?kind=${kind}&standing=${standing}"
-                  >${pill(standing, `${count} ${words[standing]}`)}</a
+              : html`<a href="/instances?kind=${kind}&health=${health}"
+                  >${pill(health, `${count} ${words[health]}`)}</a
                 > `;
           })
     }

@@ -2,14 +2,14 @@ import { icons } from '../diagram/icons.ts';
 import { html, type Html } from '../html.ts';
 import type { Summary } from '../instances.ts';
 import { lasting } from '../lasting.ts';
-import { words, type Standing } from '../standing.ts';
+import { words, type Health } from '../health.ts';
 
-export function icon(standing: Standing): Html {
-  return html`<svg class="icon" viewBox="0 0 16 16" aria-hidden="true"><path d="${icons[standing]}" /></svg>`;
+export function icon(health: Health): Html {
+  return html`<svg class="icon" viewBox="0 0 16 16" aria-hidden="true"><path d="${icons[health]}" /></svg>`;
 }
 
-export function pill(standing: Standing, word: string = words[standing]): Html {
-  return html`<span class="pill ${standing}">${icon(standing)} ${word}</span>`;
+export function pill(health: Health, word: string = words[health]): Html {
+  return html`<span class="pill ${health}">${icon(health)} ${word}</span>`;
 }
 
 /** A moment by the clock; the page's script says it in the reader's own time. */
@@ -38,7 +38,7 @@ export function rowOf(summary: Summary): Html {
   const cells = [
     html`<a href="${linkTo(summary)}">${summary.kind}/${summary.name}</a>`,
     summary.namespace,
-    pill(summary.standing),
+    pill(summary.health),
     html`<span class="mono">${summary.state}</span>`,
     summary.waitingFor ?? '',
     clock(summary.since),

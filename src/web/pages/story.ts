@@ -1,6 +1,6 @@
 import type { Advice } from '../advice.ts';
 import { html, type Html } from '../html.ts';
-import { sentenceOf, type Summary } from '../instances.ts';
+import { messageOf, type Summary } from '../instances.ts';
 import { keyFor } from '../keys.ts';
 import type { Story } from '../stories.ts';
 import { linkTo, pill, since } from './row.ts';
@@ -9,14 +9,14 @@ import { todo } from './todo.ts';
 /** One root cause: what is the matter, since when, what waits for it, and what to do. */
 export function storyCard({ root, holdsUp }: Story, advice: Advice | undefined, now: number, about?: Summary): Html {
   const others = holdsUp.filter((other) => other !== about);
-  return html`<article class="card ${root.standing}" id="story-${keyFor(root)}">
+  return html`<article class="card ${root.health}" id="story-${keyFor(root)}">
     <h3>
-      <a href="${linkTo(root)}">${root.kind}/${root.name}</a> ${pill(root.standing)}
+      <a href="${linkTo(root)}">${root.kind}/${root.name}</a> ${pill(root.health)}
       <span class="note"
         >${since(root.cause?.since ?? root.since, now)}${root.available === 'True' ? '; it is up all the same' : ''}</span
       >
     </h3>
-    <p class="sentence">${sentenceOf(root)}</p>
+    <p class="message">${messageOf(root)}</p>
     ${others.length === 0 ? '' : html`<p>Also affected: ${listOf(others)}</p>`} ${todo(advice)}
   </article>`;
 }

@@ -1,7 +1,7 @@
 import type { Advice } from '../advice.ts';
 import { html, type Html } from '../html.ts';
 
-/** What to do: one sentence, and the commands for it. */
+/** What to do: one message, and the commands for it. */
 export function todo(advice: Advice | undefined): Html | '' {
   if (advice === undefined) return '';
   const { about, commands } = advice;

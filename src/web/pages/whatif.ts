@@ -29,7 +29,7 @@ ${text ?? 'replicas: 3\n'}</textarea>
       </label>
       <p><button>Ask</button></p>
     </form>
-    ${answer === undefined ? '' : typeof answer === 'string' ? html`<p class="sentence failed">${answer}</p>` : predictionOf(answer, kind.stepNames)}
+    ${answer === undefined ? '' : typeof answer === 'string' ? html`<p class="message failed">${answer}</p>` : predictionOf(answer, kind.stepNames)}
     <h2>Its spec now</h2>
     <pre>${stringify(cr['spec'] ?? {}, { lineWidth: 0 })}</pre>
     ${images.length === 0 ? '' : html`<p>It runs ${images.map((image, index) => html`${index === 0 ? '' : ', '}<code>${image}</code>`)}.</p>`}
@@ -80,7 +80,7 @@ function headlineOf({ from, to, steps, ways }: Prediction, order: readonly strin
 function predictionOf(prediction: Prediction, order: readonly string[]): Html {
   const { steps, requests } = prediction;
   return html`<div class="card">
-    <p class="sentence active">${headlineOf(prediction, order)}</p>
+    <p class="message active">${headlineOf(prediction, order)}</p>
     ${
       steps.length === 0
         ? html`<p>No step would change.</p>`

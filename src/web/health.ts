@@ -1,23 +1,23 @@
 /** How a resource stands; each has a glyph, a word and a border of its own, so that none is told by its colour alone. */
-export const standings = ['active', 'done', 'waiting', 'failed', 'person', 'unknown', 'paused'] as const;
-export type Standing = (typeof standings)[number];
+export const healthValues = ['active', 'done', 'waiting', 'failed', 'actionRequired', 'unknown', 'paused'] as const;
+export type Health = (typeof healthValues)[number];
 
-export const glyphs: Readonly<Record<Standing, string>> = {
+export const glyphs: Readonly<Record<Health, string>> = {
   active: '▶',
   done: '✓',
   waiting: '◷',
   failed: '✕',
-  person: '!',
+  actionRequired: '!',
   unknown: '?',
   paused: '⏸',
 };
 
-export const words: Readonly<Record<Standing, string>> = {
+export const words: Readonly<Record<Health, string>> = {
   active: 'in progress',
   done: 'Ready',
   waiting: 'waiting',
   failed: 'failing',
-  person: 'needs you',
+  actionRequired: 'needs you',
   unknown: 'not known',
   paused: 'paused',
 };
