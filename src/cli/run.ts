@@ -13,22 +13,22 @@ import { happeningsOf, type Happening } from '../web/past/happenings.ts';
 import { isOpen } from '../web/instances.ts';
 import { historyOf, liveOverlay } from '../web/overlay.ts';
 import { byUrgency } from '../web/stories.ts';
-import { adopt } from './adopt.ts';
+import { adopt } from './commands/adopt.ts';
 import { lacksIn, mergedAlike, rootOf, traceOf, whyOf, type Why } from './answers.ts';
-import { backup } from './backup.ts';
-import { bundle } from './bundle.ts';
+import { backup } from './commands/backup.ts';
+import { bundle } from './commands/support-bundle.ts';
 import type { Cli } from './cli.ts';
 import { pick, type Entry } from './cloud.ts';
-import { cloudsYaml } from './clouds-yaml.ts';
-import { readWithDoubt } from './doubt.ts';
+import { cloudsYaml } from './commands/clouds-yaml.ts';
+import { readWithDoubt } from './staleness.ts';
 import { whyEmpty } from './empty.ts';
-import { leftovers } from './leftovers.ts';
+import { leftovers } from './commands/retained/retained.ts';
 import { home, lackOf, tellVersion } from './operator.ts';
 import { reportOf } from './pod.ts';
-import { rotate } from './rotate.ts';
+import { rotate } from './commands/rotate.ts';
 import { changesText, heardText, historyText, lacksText, statusText, traceText, whyAllText, whyText } from './text.ts';
-import { uninstall } from './uninstall.ts';
-import { verify } from './verify/verify.ts';
+import { uninstall } from './commands/teardown/teardown.ts';
+import { verify } from './commands/verify/verify.ts';
 
 export const usage = `kubectl openstack: why is my cloud not ready?
 

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { adminPod } from '../../../src/cli/verify/admin-pod.ts';
+import { adminPod } from '../../../src/cli/commands/verify/admin-pod.ts';
 import type { KubeObject } from '../../../src/kube/object.ts';
 import { standardRelease } from '../../../src/machines/parts/data/releases.ts';
 import { apply, get, kubectl, until } from './kubectl.ts';

@@ -1,13 +1,13 @@
-import type { KubeObject } from '../kube/object.ts';
-import { plain } from '../kube/plain.ts';
-import { FINALIZER, Label, MANAGED_BY } from '../machines/engine/annotations.ts';
-import { messageOf } from '../web/instances.ts';
-import { glyphs } from '../web/health.ts';
-import { usesOf } from './answers.ts';
-import type { Entry } from './cloud.ts';
-import { ownerOf } from './held.ts';
+import type { KubeObject } from '../../../kube/object.ts';
+import { plain } from '../../../kube/plain.ts';
+import { FINALIZER, Label, MANAGED_BY } from '../../../machines/engine/annotations.ts';
+import { messageOf } from '../../../web/instances.ts';
+import { glyphs } from '../../../web/health.ts';
+import { usesOf } from '../../answers.ts';
+import type { Entry } from '../../cloud.ts';
+import { ownerOf } from '../../held.ts';
 import type { Group } from './order.ts';
-import { table } from './text.ts';
+import { table } from '../../text.ts';
 
 const manifests = 'in the folder of the version that you installed';
 

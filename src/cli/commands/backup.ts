@@ -1,9 +1,9 @@
-import { Builtin, refOf } from '../kube/object.ts';
-import { plain } from '../kube/plain.ts';
-import { Annotation, Label } from '../machines/engine/annotations.ts';
-import { isReady } from '../machines/parts/pods/pods.ts';
-import { Misuse } from '../misuse.ts';
-import { pickBehind, type CloudVerb } from './cloud.ts';
+import { Builtin, refOf } from '../../kube/object.ts';
+import { plain } from '../../kube/plain.ts';
+import { Annotation, Label } from '../../machines/engine/annotations.ts';
+import { isReady } from '../../machines/parts/pods/pods.ts';
+import { Misuse } from '../../misuse.ts';
+import { pickBehind, type CloudVerb } from '../cloud.ts';
 
 interface Backup extends CloudVerb {
   /** By which kubectl finds the same cluster. */

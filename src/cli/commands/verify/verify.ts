@@ -1,16 +1,16 @@
 import { randomBytes } from 'node:crypto';
 import type { V1PodSpec } from '@kubernetes/client-node';
-import type { KubeClient } from '../../kube/client.ts';
-import { Builtin, type KubeObject } from '../../kube/object.ts';
-import { plain } from '../../kube/plain.ts';
-import { sleep } from '../../kube/ports.ts';
-import { adminPasswordIn } from '../../machines/parts/openstack/identity.ts';
-import type { Secured } from '../../machines/parts/spec.ts';
-import { troubleIn } from '../../machines/parts/pods/pods.ts';
-import { bin } from '../../machines/parts/pods/program.ts';
-import { Misuse } from '../../misuse.ts';
-import { eventsAbout } from '../../runtime/loop/events.ts';
-import { pick, type CloudVerb, type Entry } from '../cloud.ts';
+import type { KubeClient } from '../../../kube/client.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { plain } from '../../../kube/plain.ts';
+import { sleep } from '../../../kube/ports.ts';
+import { adminPasswordIn } from '../../../machines/parts/openstack/identity.ts';
+import type { Secured } from '../../../machines/parts/spec.ts';
+import { troubleIn } from '../../../machines/parts/pods/pods.ts';
+import { bin } from '../../../machines/parts/pods/program.ts';
+import { Misuse } from '../../../misuse.ts';
+import { eventsAbout } from '../../../runtime/loop/events.ts';
+import { pick, type CloudVerb, type Entry } from '../../cloud.ts';
 import { adminPod } from './admin-pod.ts';
 import { verifyProgram } from './program.ts';
 

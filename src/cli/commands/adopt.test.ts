@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { cliFor } from '../../test/support/cli.ts';
-import { namespace, testCloud, type TestCloud } from '../../test/support/cloud.ts';
-import { mentions } from '../../test/support/messages.ts';
-import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
-import type { Cli } from './cli.ts';
-import { run } from './run.ts';
+import { cliFor } from '../../../test/support/cli.ts';
+import { namespace, testCloud, type TestCloud } from '../../../test/support/cloud.ts';
+import { mentions } from '../../../test/support/messages.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import type { Cli } from '../cli.ts';
+import { run } from '../run.ts';
 
 let cloud: TestCloud;
 let out: string;

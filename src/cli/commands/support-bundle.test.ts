@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { cliFor } from '../../test/support/cli.ts';
-import { isReady, testCloud } from '../../test/support/cloud.ts';
-import { ApiError } from '../kube/errors.ts';
-import { Builtin } from '../kube/object.ts';
-import { run } from './run.ts';
+import { cliFor } from '../../../test/support/cli.ts';
+import { isReady, testCloud } from '../../../test/support/cloud.ts';
+import { ApiError } from '../../kube/errors.ts';
+import { Builtin } from '../../kube/object.ts';
+import { run } from '../run.ts';
 
 const token = `gAAAAABo${'aB3-_'.repeat(30)}==`;
 

@@ -1,7 +1,7 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
-import { authorityFile } from '../../machines/parts/data/encryption.ts';
-import { identityUrlOf, identityUser } from '../../machines/parts/openstack/identity.ts';
-import type { Secured } from '../../machines/parts/spec.ts';
+import { authorityFile } from '../../../machines/parts/data/encryption.ts';
+import { identityUrlOf, identityUser } from '../../../machines/parts/openstack/identity.ts';
+import type { Secured } from '../../../machines/parts/spec.ts';
 
 type Container = V1PodSpec['containers'][number];
 

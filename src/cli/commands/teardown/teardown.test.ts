@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { cliFor } from '../../test/support/cli.ts';
-import { isReady, namespace, testCloud, type TestCloud } from '../../test/support/cloud.ts';
-import { mentioning, mentions } from '../../test/support/messages.ts';
-import { ApiError } from '../kube/errors.ts';
-import { Builtin } from '../kube/object.ts';
-import { kinds } from '../machines/index.ts';
-import type { Cli } from './cli.ts';
-import { run } from './run.ts';
+import { cliFor } from '../../../../test/support/cli.ts';
+import { isReady, namespace, testCloud, type TestCloud } from '../../../../test/support/cloud.ts';
+import { mentioning, mentions } from '../../../../test/support/messages.ts';
+import { ApiError } from '../../../kube/errors.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { kinds } from '../../../machines/index.ts';
+import type { Cli } from '../../cli.ts';
+import { run } from '../../run.ts';
 
 const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;
 

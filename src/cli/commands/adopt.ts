@@ -1,13 +1,13 @@
-import type { KubeClient } from '../kube/client.ts';
-import { isApiError } from '../kube/errors.ts';
-import { refOf, type KubeObject, type ResourceType } from '../kube/object.ts';
-import { plain } from '../kube/plain.ts';
-import { Annotation } from '../machines/engine/annotations.ts';
-import { storedStatus } from '../machines/engine/status/stored.ts';
-import type { Cli } from './cli.ts';
-import type { Entry } from './cloud.ts';
-import { childTypes, listOurs, ownerOf } from './held.ts';
-import { span, table } from './text.ts';
+import type { KubeClient } from '../../kube/client.ts';
+import { isApiError } from '../../kube/errors.ts';
+import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { plain } from '../../kube/plain.ts';
+import { Annotation } from '../../machines/engine/annotations.ts';
+import { storedStatus } from '../../machines/engine/status/stored.ts';
+import type { Cli } from '../cli.ts';
+import type { Entry } from '../cloud.ts';
+import { childTypes, listOurs, ownerOf } from '../held.ts';
+import { span, table } from '../text.ts';
 
 /**
  * Shows the objects that a resource cannot have because nothing proves them its own, and has them taken over if a person

@@ -1,15 +1,15 @@
-import type { KubeClient } from '../kube/client.ts';
-import { isApiError } from '../kube/errors.ts';
-import { refOf } from '../kube/object.ts';
-import { plain } from '../kube/plain.ts';
-import { sleep } from '../kube/ports.ts';
-import { keyFor } from '../web/keys.ts';
-import type { Cli } from './cli.ts';
-import { readCloud, type Entry } from './cloud.ts';
-import { ownerlessIn } from './held.ts';
+import type { KubeClient } from '../../../kube/client.ts';
+import { isApiError } from '../../../kube/errors.ts';
+import { refOf } from '../../../kube/object.ts';
+import { plain } from '../../../kube/plain.ts';
+import { sleep } from '../../../kube/ports.ts';
+import { keyFor } from '../../../web/keys.ts';
+import type { Cli } from '../../cli.ts';
+import { readCloud, type Entry } from '../../cloud.ts';
+import { ownerlessIn } from '../../held.ts';
 import { firstToGo, groupsOf, type Group } from './order.ts';
-import { changesText } from './text.ts';
-import { heldText, leftText, planText, removalText } from './uninstall-text.ts';
+import { changesText } from '../../text.ts';
+import { heldText, leftText, planText, removalText } from './text.ts';
 
 export interface Uninstall {
   readonly cli: Cli;

@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { cliFor } from '../../test/support/cli.ts';
-import { isReady, keystoneStack, namespace, readyCloud, type TestCloud } from '../../test/support/cloud.ts';
-import { mentioning, mentions } from '../../test/support/messages.ts';
-import { Builtin } from '../kube/object.ts';
-import type { Operator } from '../runtime/operator.ts';
-import type { Cli } from './cli.ts';
-import { run } from './run.ts';
+import { cliFor } from '../../../../test/support/cli.ts';
+import { isReady, keystoneStack, namespace, readyCloud, type TestCloud } from '../../../../test/support/cloud.ts';
+import { mentioning, mentions } from '../../../../test/support/messages.ts';
+import { Builtin } from '../../../kube/object.ts';
+import type { Operator } from '../../../runtime/operator.ts';
+import type { Cli } from '../../cli.ts';
+import { run } from '../../run.ts';
 
 let cloud: TestCloud;
 let operator: Operator;

@@ -1,12 +1,12 @@
-import type { KubeClient } from '../kube/client.ts';
-import { Builtin, type KubeObject } from '../kube/object.ts';
-import { Label, MANAGED_BY } from '../machines/engine/annotations.ts';
-import { withoutSecrets } from '../runtime/loop/secret-text.ts';
-import { version } from '../version.ts';
-import type { Cli } from './cli.ts';
-import { readCloud } from './cloud.ts';
-import { pageByPage } from './held.ts';
-import { home, homeOf } from './operator.ts';
+import type { KubeClient } from '../../kube/client.ts';
+import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
+import { withoutSecrets } from '../../runtime/loop/secret-text.ts';
+import { version } from '../../version.ts';
+import type { Cli } from '../cli.ts';
+import { readCloud } from '../cloud.ts';
+import { pageByPage } from '../held.ts';
+import { home, homeOf } from '../operator.ts';
 
 interface Bundle {
   readonly cli: Cli;

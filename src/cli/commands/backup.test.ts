@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { cliFor } from '../../test/support/cli.ts';
-import { conditionOf, isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
-import { mentions } from '../../test/support/messages.ts';
-import { Annotation } from '../machines/engine/annotations.ts';
-import type { Cli } from './cli.ts';
-import { run } from './run.ts';
+import { cliFor } from '../../../test/support/cli.ts';
+import { conditionOf, isReady, testCloud, type TestCloud } from '../../../test/support/cloud.ts';
+import { mentions } from '../../../test/support/messages.ts';
+import { Annotation } from '../../machines/engine/annotations.ts';
+import type { Cli } from '../cli.ts';
+import { run } from '../run.ts';
 
 const complete = 'UNLOCK TABLES;\n\n-- Dump completed on 2026-01-01  0:00:00\n';
 

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { cloud, out, err, cli, say, openTerminal, override } from '../../test/support/terminal.ts';
-import { run } from './run.ts';
+import { cloud, out, err, cli, say, openTerminal, override } from '../../../test/support/terminal.ts';
+import { run } from '../run.ts';
 
 beforeEach(() => openTerminal());
 

@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { cliFor } from '../../test/support/cli.ts';
-import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../test/support/cloud.ts';
-import { mentions } from '../../test/support/messages.ts';
-import type { KubeClient } from '../kube/client.ts';
-import { ApiError } from '../kube/errors.ts';
-import { Builtin } from '../kube/object.ts';
-import { run } from './run.ts';
+import { cliFor } from '../../../test/support/cli.ts';
+import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../../test/support/cloud.ts';
+import { mentions } from '../../../test/support/messages.ts';
+import type { KubeClient } from '../../kube/client.ts';
+import { ApiError } from '../../kube/errors.ts';
+import { Builtin } from '../../kube/object.ts';
+import { run } from '../run.ts';
 
 let cloud: TestCloud;
 let client: KubeClient;

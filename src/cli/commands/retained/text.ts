@@ -1,6 +1,6 @@
-import type { KubeObject } from '../kube/object.ts';
-import { plain } from '../kube/plain.ts';
-import { span, table } from './text.ts';
+import type { KubeObject } from '../../../kube/object.ts';
+import { plain } from '../../../kube/plain.ts';
+import { span, table } from '../../text.ts';
 
 /** A Secret or a claim that a deleted resource has left behind. */
 export interface Leftover {

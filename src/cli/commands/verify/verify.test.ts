@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { cliFor } from '../../../test/support/cli.ts';
-import { isReady, testCloud } from '../../../test/support/cloud.ts';
-import { mentions } from '../../../test/support/messages.ts';
-import { Builtin } from '../../kube/object.ts';
-import { defaultSettings } from '../../machines/engine/settings.ts';
-import { run } from '../run.ts';
+import { cliFor } from '../../../../test/support/cli.ts';
+import { isReady, testCloud } from '../../../../test/support/cloud.ts';
+import { mentions } from '../../../../test/support/messages.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { defaultSettings } from '../../../machines/engine/settings.ts';
+import { run } from '../../run.ts';
 
 const line = (step: string, ok: boolean, said: string): string => JSON.stringify({ step, ok, seconds: 1.5, said });
 

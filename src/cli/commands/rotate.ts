@@ -1,12 +1,10 @@
-import type { KubeClient } from '../kube/client.ts';
-import { refOf } from '../kube/object.ts';
-import { Annotation } from '../machines/engine/annotations.ts';
-import { rotatesOf } from '../machines/engine/asked.ts';
-import { FORCE_SUFFIX, ROTATION_PENDING } from '../machines/engine/rotation-gate.ts';
-import { storedStatus } from '../machines/engine/status/stored.ts';
-import { Misuse } from '../misuse.ts';
-import type { Cli } from './cli.ts';
-import { pick, type Entry } from './cloud.ts';
+import type { KubeClient } from '../../kube/client.ts';
+import { refOf } from '../../kube/object.ts';
+import { Annotation } from '../../machines/engine/annotations.ts';
+import { rotatesOf } from '../../machines/engine/asked.ts';
+import { Misuse } from '../../misuse.ts';
+import type { Cli } from '../cli.ts';
+import { pick, type Entry } from '../cloud.ts';
 
 /** `rotate keystone/keystone db-password`: another password, once. */
 export async function rotate(

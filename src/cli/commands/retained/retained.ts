@@ -1,13 +1,13 @@
-import type { KubeClient } from '../kube/client.ts';
-import { isApiError } from '../kube/errors.ts';
-import { Builtin, type KubeObject, refOf } from '../kube/object.ts';
-import { plain } from '../kube/plain.ts';
-import type { Kind } from '../machines/engine/kind.ts';
-import { Misuse } from '../misuse.ts';
-import type { Cli } from './cli.ts';
-import { kindNamed, readCloud, type Entry } from './cloud.ts';
-import { listOurs, ownerOf } from './held.ts';
-import { gapText, type Leftover, leftoversText, lossText, wayOut } from './leftovers-text.ts';
+import type { KubeClient } from '../../../kube/client.ts';
+import { isApiError } from '../../../kube/errors.ts';
+import { Builtin, type KubeObject, refOf } from '../../../kube/object.ts';
+import { plain } from '../../../kube/plain.ts';
+import type { Kind } from '../../../machines/engine/kind.ts';
+import { Misuse } from '../../../misuse.ts';
+import type { Cli } from '../../cli.ts';
+import { kindNamed, readCloud, type Entry } from '../../cloud.ts';
+import { listOurs, ownerOf } from '../../held.ts';
+import { gapText, type Leftover, leftoversText, lossText, wayOut } from './text.ts';
 import { usersIn } from './users.ts';
 
 export interface Leftovers {

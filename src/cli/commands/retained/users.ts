@@ -1,9 +1,9 @@
-import type { KubeClient } from '../kube/client.ts';
-import { Builtin, type KubeObject } from '../kube/object.ts';
-import { Annotation } from '../machines/engine/annotations.ts';
-import { hasFinished } from '../machines/parts/pods/job.ts';
-import type { Entry } from './cloud.ts';
-import { pageByPage } from './held.ts';
+import type { KubeClient } from '../../../kube/client.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { Annotation } from '../../../machines/engine/annotations.ts';
+import { hasFinished } from '../../../machines/parts/pods/job.ts';
+import type { Entry } from '../../cloud.ts';
+import { pageByPage } from '../../held.ts';
 
 /** Something that lives and names Secrets and claims. */
 export interface User {

@@ -1,6 +1,6 @@
-import { isMadeBy } from '../web/made.ts';
-import { usesOf } from './answers.ts';
-import type { Entry } from './cloud.ts';
+import { isMadeBy } from '../../../web/made.ts';
+import { usesOf } from '../../answers.ts';
+import type { Entry } from '../../cloud.ts';
 
 /** A resource that nobody made, and all that it is made of. */
 export interface Group {

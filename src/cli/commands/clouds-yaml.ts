@@ -1,13 +1,13 @@
 import { stringify } from 'yaml';
-import type { KubeClient } from '../kube/client.ts';
-import { isApiError } from '../kube/errors.ts';
-import { Builtin, type KubeObject, type ObjectRef } from '../kube/object.ts';
-import { plain } from '../kube/plain.ts';
-import { storedStatus } from '../machines/engine/status/stored.ts';
-import { adminPasswordIn } from '../machines/parts/openstack/identity.ts';
-import type { Secured } from '../machines/parts/spec.ts';
-import { messageOf } from '../web/instances.ts';
-import { pickBehind, type CloudVerb } from './cloud.ts';
+import type { KubeClient } from '../../kube/client.ts';
+import { isApiError } from '../../kube/errors.ts';
+import { Builtin, type KubeObject, type ObjectRef } from '../../kube/object.ts';
+import { plain } from '../../kube/plain.ts';
+import { storedStatus } from '../../machines/engine/status/stored.ts';
+import { adminPasswordIn } from '../../machines/parts/openstack/identity.ts';
+import type { Secured } from '../../machines/parts/spec.ts';
+import { messageOf } from '../../web/instances.ts';
+import { pickBehind, type CloudVerb } from '../cloud.ts';
 import { admin } from './verify/admin-pod.ts';
 
 interface CloudsYaml extends CloudVerb {
