@@ -3,6 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { dirname } from 'node:path';
 import { build } from 'esbuild';
 import { stringify } from 'yaml';
+import { renderCliReference } from '../src/cli/run.ts';
 import { crdFor } from '../src/machines/engine/documents/crd.ts';
 import { imagePolicyFor } from '../src/machines/engine/documents/image-policy.ts';
 import { leaseRules, ownRules, rulesFor, type PolicyRule } from '../src/machines/engine/documents/rbac.ts';
@@ -88,6 +89,7 @@ files.set(
 );
 files.set('docs/kinds.md', referenceFor(kinds));
 files.set('docs/troubleshooting.md', troubleshooting());
+files.set('docs/cli.md', await renderCliReference());
 files.set('docs/reach.md', reachFor(kinds));
 for (const kind of kinds) {
   const graph = graphOf(kind);

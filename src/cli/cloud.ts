@@ -5,7 +5,7 @@ import type { Kind } from '../machines/engine/kind.ts';
 import { Misuse } from '../misuse.ts';
 import { sorted, summaryOf, type Summary } from '../web/instances.ts';
 import { isMadeBy } from '../web/made.ts';
-import type { Cli } from './cli.ts';
+import type { CommandContext } from './command.ts';
 import { pageByPage } from './held.ts';
 
 /** A resource as it was read, with its line. */
@@ -13,15 +13,6 @@ export interface Entry {
   readonly kind: Kind;
   readonly cr: KubeObject;
   readonly summary: Summary;
-}
-
-/** What a verb that is about one cloud is given. */
-export interface CloudVerb {
-  readonly cli: Cli;
-  readonly client: KubeClient;
-  /** All resources of the namespace. */
-  readonly all: readonly Entry[];
-  readonly words: readonly string[];
 }
 
 /** All resources that may be read; a kind whose CRD is not there has none. With the time, old statuses are doubted. */
@@ -56,56 +47,55 @@ async function readKind(
   }
 }
 
-/** The one that `keystone/main`, `Keystone main`, `keystones/main` or `ks/main` names, or `main` alone. */
+/**
+ * Returns the resource that `keystone/main`, `Keystone main`, `keystones/main`, `ks/main` or `main` names.
+ *
+ * @throws Misuse if the words name no resource or more than one.
+ */
 export function pick(kinds: readonly Kind[], entries: readonly Entry[], words: readonly string[]): Entry {
   const [wanted = '', name = ''] = words.length === 1 ? (words[0] ?? '').split('/') : words;
-  if (wanted === '' || words.length > 2) throw new Misuse('say which resource: KIND/NAME, such as keystone/keystone');
-  if (name === '' && !isKind(kinds, wanted)) {
-    const called = entries.filter(({ summary }) => summary.name === wanted);
-    if (called.length === 1 && called[0] !== undefined) return called[0];
-    const labels = (some: readonly Entry[]): string =>
-      some.map(({ summary }) => `${summary.kind.toLowerCase()}/${summary.name}`).join(', ');
-    if (called.length > 1) throw new Misuse(`say which '${wanted}': ${labels(called)}`);
-    throw new Misuse(`there is no '${wanted}' here; there is ${labels(entries)} (another namespace? -n NAMESPACE)`);
-  }
-  const kind = kindNamed(kinds, wanted);
-  const ofKind = entries.filter((candidate) => candidate.kind === kind);
-  const entry =
-    ofKind.find(({ summary }) => summary.name === name) ?? (name === '' && ofKind.length === 1 ? ofKind[0] : undefined);
-  if (entry !== undefined) return entry;
-  if (name === '')
-    throw new Misuse(
-      `say which ${kind.declaration.kind}: ${ofKind.length === 0 ? 'there is none here' : ofKind.map(({ summary }) => summary.name).join(', ')} (another namespace? -n NAMESPACE)`,
-    );
-  const others = ofKind.map(({ summary }) => summary.name);
-  throw new Misuse(
-    `there is no ${kind.declaration.kind} '${name}' here${others.length === 0 ? '' : `; there is ${others.join(', ')}`} (another namespace? -n NAMESPACE)`,
-  );
+  if (wanted === '' || words.length > 2)
+    throw new Misuse('Specify one resource as KIND/NAME, such as keystone/cloud-keystone.');
+  const isNameOnly = name === '' && !isKind(kinds, wanted);
+  const kind = isNameOnly ? undefined : kindNamed(kinds, wanted);
+  const candidates = entries.filter((entry) => kind === undefined || entry.kind === kind);
+  const wantedName = isNameOnly ? wanted : name;
+  const matches = candidates.filter(({ summary }) => wantedName === '' || summary.name === wantedName);
+  if (matches.length === 1 && matches[0] !== undefined) return matches[0];
+
+  const list = (some: readonly Entry[]): string =>
+    some.map(({ summary }) => `${summary.kind.toLowerCase()}/${summary.name}`).join(', ');
+  if (new Set(matches.map(({ summary }) => summary.namespace)).size > 1)
+    throw new Misuse(`'${words.join(' ')}' matches resources in several namespaces. Select one with -n NAMESPACE.`);
+  if (matches.length > 1) throw new Misuse(`'${wanted}' matches several resources. Specify one of: ${list(matches)}.`);
+  const subject = `${kind?.declaration.kind ?? 'resource'}${wantedName === '' ? '' : ` named '${wantedName}'`}`;
+  const existing = candidates.length === 0 ? '' : ` Found: ${list(candidates)}.`;
+  throw new Misuse(`This namespace has no ${subject}.${existing} To select another namespace, use -n NAMESPACE.`);
 }
 
 /**
- * The one of a kind behind what is named: itself, or what a control plane of that name has made; the only one where nothing
- * is named. `lack` ends the message about what has none.
+ * Returns the resource of the given kind that the arguments name, directly or through its control plane. Without arguments,
+ * returns the only resource of that kind.
+ *
+ * @throws Misuse if there is no such resource, or more than one.
  */
-export function pickBehind(
-  { cli: { kinds }, all, words }: Pick<CloudVerb, 'cli' | 'all' | 'words'>,
-  kind: string,
-  lack: string,
-): Entry {
+export function pickBehind({ cli: { kinds }, args }: CommandContext, all: readonly Entry[], kind: string): Entry {
   const some = all.filter(({ summary }) => summary.kind === kind);
-  const named = some.find(({ summary }) => words.length === 1 && summary.name === words[0]);
-  const entry = named ?? pick(kinds, all, words.length === 0 ? [kind] : words);
+  const named = some.find(({ summary }) => args.length === 1 && summary.name === args[0]);
+  const entry = named ?? pick(kinds, all, args.length === 0 ? [kind] : args);
   const found = some.find((one) => one === entry || isMadeBy(one.cr, entry.cr));
   if (found !== undefined) return found;
-  throw new Misuse(`${entry.summary.kind}/${entry.summary.name} ${lack}`);
+  throw new Misuse(
+    `${entry.summary.kind}/${entry.summary.name} has no ${kind}. Specify a ${kind} or its control plane.`,
+  );
 }
 
-/** The one that `Keystone`, `keystone` or `keystones` names. */
+/** Returns the kind that `Keystone`, `keystone` or `keystones` names. Throws `Misuse` for an unknown kind. */
 export function kindNamed(kinds: readonly Kind[], wanted: string): Kind {
   const found = kinds.find((kind) => isKind([kind], wanted));
   if (found !== undefined) return found;
   const known = kinds.map(({ declaration }) => declaration.kind.toLowerCase()).join(', ');
-  throw new Misuse(`there is no kind '${wanted}'; there are ${known}`);
+  throw new Misuse(`Unknown kind '${wanted}'. The kinds are: ${known}.`);
 }
 
 function isKind(kinds: readonly Kind[], wanted: string): boolean {

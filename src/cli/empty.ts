@@ -2,29 +2,28 @@ import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin } from '../kube/object.ts';
 import type { Kind } from '../machines/engine/kind.ts';
+import { CommandError, ExitCode } from './command.ts';
 
-/** Why there is nothing to tell of, with the exit code that says so: 3 where the question was wrong. */
-export interface Emptiness {
-  readonly says: string;
-  readonly code: 1 | 3;
-}
-
-export async function whyEmpty(
+/** Returns the error for a namespace without resources. It distinguishes missing CRDs and a missing namespace. */
+export async function explainEmptyResult(
   client: KubeClient,
   kinds: readonly Kind[],
   namespace: string | undefined,
-): Promise<Emptiness> {
+): Promise<CommandError> {
   const places = await placesOf(client, kinds);
-  if (places === 'unknown') {
-    const install = 'kubectl apply -k crds/ brings them, and kubectl apply -k config/ the operator';
-    return { says: `this cluster does not know our kinds; ${install}`, code: 3 };
-  }
+  if (places === 'unknown')
+    return new CommandError(
+      'The CRDs are not installed in this cluster. To install the CRDs and the operator, run: ' +
+        'kubectl apply --server-side -k crds/ && kubectl apply -k config/',
+    );
   const others = [...places].map(([name, count]) => `${name} (${count})`).join(', ');
-  const elsewhere = others === '' ? '' : `; there are some in ${others}: -n NAMESPACE, or -A for all`;
-  if (namespace === undefined) return { says: 'there is no resource in any namespace; kubectl apply one', code: 1 };
-  if (!(await isThere(client, namespace))) return { says: `there is no namespace '${namespace}'${elsewhere}`, code: 3 };
-  const what = others === '' ? '; kubectl apply one' : elsewhere;
-  return { says: `there is no resource in namespace '${namespace}'${what}`, code: 1 };
+  const hint =
+    others === ''
+      ? 'Create a control plane with kubectl apply.'
+      : `These namespaces have resources: ${others}. Select one with -n NAMESPACE.`;
+  if (namespace === undefined) return new CommandError(`No OpenStack resources found. ${hint}`, ExitCode.incomplete);
+  if (!(await isThere(client, namespace))) return new CommandError(`Namespace '${namespace}' does not exist. ${hint}`);
+  return new CommandError(`No OpenStack resources found in namespace '${namespace}'. ${hint}`, ExitCode.incomplete);
 }
 
 /** Namespaces that have resources, and how many; none where they may not be read. */

@@ -7,11 +7,18 @@ import { loadKubeConfig } from '../runtime/client/config.ts';
 import { systemClock } from '../runtime/system.ts';
 import type { Geometry } from '../web/diagram/geometry.ts';
 import { diagramFolder, loadDiagrams } from '../web/diagrams.ts';
+import { ExitCode } from './command.ts';
 import { download } from './download.ts';
 import { run } from './run.ts';
 
 /** In the plugin that is one file: the drawings of all machines, which else lie in a folder. */
 declare const DRAWINGS: Readonly<Record<string, Geometry>> | undefined;
+
+// A reader such as `head` may close the pipe early. Exit silently, with the code that SIGPIPE would cause.
+process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+  if (error.code !== 'EPIPE') process.stderr.write(`Error: Could not write the output: ${error.message}\n`);
+  process.exit(error.code === 'EPIPE' ? 141 : ExitCode.error);
+});
 
 /** As a plugin: `kubectl-openstack` on the PATH makes `kubectl openstack`. */
 let client: HttpKubeClient | undefined;

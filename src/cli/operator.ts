@@ -3,9 +3,7 @@ import { isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { sleep, type Clock } from '../kube/ports.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
-import { version } from '../version.ts';
 import type { Advice } from '../web/advice.ts';
-import type { Cli } from './cli.ts';
 
 /** Where an operator lives that nobody has put elsewhere. Its Deployment and its Lease are called the same. */
 export const home = 'openstack-operator';
@@ -66,7 +64,7 @@ function isFresh({ spec = {} }: Lease, now: number): boolean {
 /** Why no operator speaks, and what to do, as far as its Deployment tells. */
 export async function remedyOf(client: KubeClient, namespace: string): Promise<Advice> {
   const logs = `kubectl -n ${namespace} logs deployment/${home} --tail=50`;
-  const lead = { about: 'Its Pods are there, and none leads: read what they say.', commands: [logs] };
+  const lead = { about: 'The operator Pods are running, but none is the leader. Check their logs.', commands: [logs] };
   return (await lackOf(client, namespace)) ?? lead;
 }
 
@@ -77,13 +75,13 @@ export async function lackOf(client: KubeClient, namespace: string): Promise<Adv
     const { spec, status } = await client.get<Workload>(Builtin.Deployment, { namespace, name: home });
     if (spec?.replicas === 0) {
       const start = `kubectl -n ${namespace} scale deployment/${home} --replicas=2`;
-      return { about: 'The operator was told to have no Pod: start it again.', commands: [start] };
+      return { about: 'The operator is scaled to zero. Scale it up.', commands: [start] };
     }
     const isUp = (status?.readyReplicas ?? 0) > 0;
-    return isUp ? undefined : { about: 'No Pod of the operator is ready: see why.', commands: look };
+    return isUp ? undefined : { about: 'No operator Pod is ready. Inspect the Pods.', commands: look };
   } catch (error) {
     if (isApiError(error, 'NotFound')) {
-      const about = `There is no Deployment/${home} in namespace ${namespace}: install the operator, or start it again.`;
+      const about = `Deployment/${home} does not exist in namespace ${namespace}. Install the operator.`;
       return { about, commands: ['kubectl apply -k config/'] };
     }
     if (isApiError(error, 'Forbidden')) return undefined;
@@ -92,22 +90,6 @@ export async function lackOf(client: KubeClient, namespace: string): Promise<Adv
 }
 
 interface Workload extends KubeObject {
-  readonly spec?: {
-    readonly replicas?: number;
-    readonly template?: { readonly spec?: { readonly containers?: readonly { readonly image?: string }[] } };
-  };
+  readonly spec?: { readonly replicas?: number };
   readonly status?: { readonly readyReplicas?: number };
-}
-
-/** Of this program, and the image that the operator runs by. */
-export async function tellVersion({ print }: Pick<Cli, 'print'>, client: KubeClient): Promise<number> {
-  print(`kubectl-openstack  ${version}\n`);
-  try {
-    const deployment = await client.get<Workload>(Builtin.Deployment, { namespace: home, name: home });
-    print(`openstack-operator ${deployment.spec?.template?.spec?.containers?.[0]?.image}\n`);
-  } catch (error) {
-    if (!isApiError(error, 'NotFound', 'Forbidden')) throw error;
-    print(`openstack-operator ${error.message}\n`);
-  }
-  return 0;
 }

@@ -17,7 +17,7 @@ export interface PodReport {
   /** How the program ended last. */
   readonly ended?: { readonly at: string; readonly exitCode: number; readonly reason: string };
   /** The last failure of a probe. */
-  readonly probe?: { readonly at: string; readonly said: string; readonly times: number };
+  readonly probe?: { readonly at: string; readonly message: string; readonly count: number };
   /** The node that it is on, where that does not answer. */
   readonly lostNode?: { readonly name: string; readonly since: string };
 }
@@ -76,7 +76,7 @@ export async function reportOf(client: KubeClient, namespace: string, object: Re
     ...(end === undefined
       ? {}
       : { ended: { at: end.finishedAt ?? '', exitCode: end.exitCode ?? 0, reason: end.reason ?? '' } }),
-    ...(probe === undefined ? {} : { probe: { at: probe.at, said: probe.note, times: probe.count } }),
+    ...(probe === undefined ? {} : { probe: { at: probe.at, message: probe.note, count: probe.count } }),
     ...(lostNode === undefined ? {} : { lostNode }),
   };
 }

@@ -14,7 +14,7 @@ describe('kubectl openstack', () => {
   ])('says of %j why there is nothing to see', async (where, code) => {
     await cloud.apply('Keystone', 'keystone');
     expect(await say('status', ...where)).toBe(code);
-    expect(err).toMatch(mentions(where[1]!, 'default (1)', '-A'));
+    expect(err).toMatch(mentions(where[1]!, 'default (1)', '-n'));
     expectWording();
     const ofStatus = err;
     expect(await say('why', 'keystone', ...where)).toBe(code);
@@ -27,16 +27,16 @@ describe('kubectl openstack', () => {
     expectWording();
     await openTerminal({ kinds: [] });
     expect(await say('status')).toBe(3);
-    expect(err).toContain('kubectl apply -k crds/');
+    expect(err).toContain('-k crds/');
     expectWording();
   });
 
   it.each([
     [
       ['wy', 'x/y'],
-      ['wy', 'status'],
+      ['wy', 'why'],
     ],
-    [['trace'], ['KIND/NAME']],
+    [['trace'], ['resource', 'trace --help']],
     [
       ['why', 'cinder/x'],
       ['cinder', 'mariadb', 'rabbitmq', 'memcached'],
@@ -56,11 +56,11 @@ describe('kubectl openstack', () => {
     ],
     [
       ['why', '-w'],
-      ['-w', 'status'],
+      ['-w', 'why --help'],
     ],
     [
       ['status', '--internal'],
-      ['--internal', 'clouds-yaml'],
+      ['--internal', 'status --help'],
     ],
     [
       ['why', 'absent'],
@@ -70,8 +70,7 @@ describe('kubectl openstack', () => {
     await cloud.apply('Keystone', 'keystone');
     expect(await say(...args)).toBe(3);
     expect(err).toMatch(mentions(...facts));
-    // Node words the error for an unknown option.
-    if (!args.includes('--nonsense')) expectWording();
+    expectWording();
     expect(out).toBe('');
   });
 
@@ -92,7 +91,7 @@ describe('kubectl openstack', () => {
         Promise.resolve({ client: { ...cloud.admin, list: () => Promise.reject(trouble) }, namespace: 'x' }),
     });
     expect(await run(['status'], failing(new ApiError('Forbidden', 'keystones is forbidden')))).toBe(3);
-    expect(err).toMatch(mentions('keystones is forbidden', 'get', 'list'));
+    expect(err).toMatch(mentions('keystones is forbidden', 'status --help'));
     expectWording();
     expect(await run(['status'], failing(new ApiError('Network', 'connect ECONNREFUSED')))).toBe(3);
     expect(err).toContain('ECONNREFUSED');

@@ -18,7 +18,7 @@ import { Annotation } from '../machines/engine/annotations.ts';
 import type { Cause } from '../machines/engine/status/stored.ts';
 import { kinds } from '../machines/index.ts';
 import type { Why } from './answers.ts';
-import { run, usage } from './run.ts';
+import { run } from './run.ts';
 
 beforeEach(() => openTerminal());
 
@@ -366,12 +366,6 @@ describe('kubectl openstack', () => {
       // eslint-disable-next-line no-control-regex
       expect(out).not.toMatch(/[\u001b\u0007\u009b]/);
     }
-  });
-
-  it('tells how it is used', async () => {
-    expect(await say('--help')).toBe(0);
-    expect(out).toBe(usage);
-    expect(await say()).toBe(0);
   });
 });
 

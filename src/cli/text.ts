@@ -8,18 +8,41 @@ import type { Trace, Why } from './answers.ts';
 import type { Entry } from './cloud.ts';
 import type { Pulse } from './operator.ts';
 
-export function statusText(entries: readonly Entry[], now: number, withNamespace: boolean): string {
+interface TableLayout {
+  readonly withNamespace: boolean;
+  /** Do not truncate messages. */
+  readonly isWide: boolean;
+}
+
+/** Characters of a message that a table shows without `-o wide`. */
+const maxMessageLength = 100;
+
+/** Formats a table whose last column holds messages, and truncates them unless `isWide` is set. */
+function messageTable(rows: readonly (readonly string[])[], isWide: boolean): string {
+  const isTooLong = (row: readonly string[]): boolean => (row.at(-1) ?? '').length > maxMessageLength;
+  if (isWide || !rows.some(isTooLong)) return table(rows);
+  const truncate = (row: readonly string[]): readonly string[] =>
+    isTooLong(row) ? row.with(-1, `${row.at(-1)?.slice(0, maxMessageLength - 1)}…`) : row;
+  return `${table(rows.map(truncate))}\nTo show the full messages, use -o wide.\n`;
+}
+
+/** Returns `1 object` or `2 objects`. */
+export function plural(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+export function statusText(entries: readonly Entry[], now: number, { withNamespace, isWide }: TableLayout): string {
   const isAllReady = entries.every(({ summary }) => summary.ready === 'True' && summary.available !== 'False');
   const rows = entries.map(({ summary }) => [
     ...(withNamespace ? [summary.namespace] : []),
     `${glyphs[summary.health]} ${summary.kind}/${summary.name}`,
     summary.state,
     ...(isAllReady ? [] : [answers[summary.available]]),
-    summary.since === undefined ? '' : span(now - Date.parse(summary.since)),
+    summary.since === undefined ? '' : `${span(now - Date.parse(summary.since))} ago`,
     isOpen(summary) ? messageOf(summary) : '',
   ]);
-  const head = ['  RESOURCE', 'STATE', ...(isAllReady ? [] : ['AVAILABLE']), 'FOR', 'WAITS FOR'];
-  return `${headlineOf(entries)}\n\n${table([[...(withNamespace ? ['NAMESPACE'] : []), ...head], ...rows])}`;
+  const head = ['  RESOURCE', 'STATE', ...(isAllReady ? [] : ['AVAILABLE']), 'SINCE', 'MESSAGE'];
+  return `${headlineOf(entries)}\n\n${messageTable([[...(withNamespace ? ['NAMESPACE'] : []), ...head], ...rows], isWide)}`;
 }
 
 const answers = { True: 'yes', False: 'no', Unknown: '?' } as const;
@@ -29,19 +52,27 @@ function headlineOf(entries: readonly Entry[]): string {
   const summaries = entries.map(({ summary }) => summary);
   const known = summaries.filter(({ health }) => health !== 'unknown');
   const [ready, all] = [readyIn(known), summaries.length];
-  if (known.length === 0) return `${readyIn(summaries)} of ${all} resources were Ready; how they are now nobody knows`;
-  const doubted = known.length < all ? `; of ${all - known.length} nobody knows` : '';
+  if (all === 0) return 'No OpenStack resources exist yet.';
+  if (known.length === 0)
+    return `The current status is unknown. At the last update, ${readyIn(summaries)} of ${all} resources were Ready.`;
   const serving = known.filter((summary) => summary.ready !== 'True' && summary.available === 'True').length;
-  if (ready < all)
-    return `${ready} of ${all} resources are Ready${serving === 0 ? '' : `, ${serving} more serve${serving === 1 ? 's' : ''} all the same`}${doubted}`;
-  const silent = known.filter(({ available }) => available === 'False').length;
-  const but = silent === 0 ? '' : `, but ${silent} cannot serve: something is scaled to 0`;
-  return `${ready === 1 ? 'the one resource is Ready' : `all ${ready} resources are Ready`}${but}`;
+  const scaledDown = known.filter(({ available }) => available === 'False').length;
+  const verb = (count: number): string => (count === 1 ? 'is' : 'are');
+  return [
+    ready === all && all > 1
+      ? `All ${all} resources are Ready.`
+      : `${ready} of ${plural(all, 'resource')} ${verb(all)} Ready.`,
+    ...(serving > 0 ? [`${serving} ${verb(serving)} not Ready but still available.`] : []),
+    ...(known.length < all ? [`The status of ${all - known.length} is unknown.`] : []),
+    ...(ready === all && scaledDown > 0
+      ? [`${scaledDown} ${verb(scaledDown)} unavailable because a component is scaled to zero.`]
+      : []),
+  ].join(' ');
 }
 
 /** Told also where all is Ready. */
 export function lacksText(lacks: readonly string[]): string {
-  return lacks.length === 0 ? '' : `\n${lacks.map((line) => `note: ${plain(line)}\n`).join('')}`;
+  return lacks.length === 0 ? '' : `\n${lacks.map((line) => `Note: ${plain(line)}\n`).join('')}`;
 }
 
 /** Of one resource, with its steps. */
@@ -49,7 +80,7 @@ export function whyText(why: Why, now: number): string {
   const steps = table(
     why.steps.map(({ name, done, message }) => [
       `  ${done ? glyphs.done : glyphs.failed} ${name}`,
-      message === why.message ? 'as above' : message,
+      message === why.message ? '(see above)' : message,
     ]),
   );
   return plain([headOf(why, now), why.message, '', steps, restOf(why, now)].join('\n').trimEnd()) + '\n';
@@ -58,25 +89,25 @@ export function whyText(why: Why, now: number): string {
 /** Of a whole cloud: a block for each cause, with all that it holds up. */
 export function whyAllText(roots: readonly Why[], entries: readonly Entry[], now: number): string {
   if (roots.length === 0) return `${headlineOf(entries)}\n`;
-  const causes = roots.length === 1 ? 'one cause' : `${roots.length} causes, the most urgent first`;
+  const causes = `Found ${plural(roots.length, 'root cause')}${roots.length === 1 ? '' : ', most urgent first'}.`;
   const blocks = roots.map((why) => [headOf(why, now), why.message, restOf(why, now)].join('\n').trimEnd());
-  return plain([`${headlineOf(entries)}: ${causes}`, ...blocks].join('\n\n')) + '\n';
+  return plain([`${headlineOf(entries)} ${causes}`, ...blocks].join('\n\n')) + '\n';
 }
 
 function headOf({ health, kind, name, state, since, available, failures, retryAt }: Why, now: number): string {
   const time = since === undefined ? '' : ` for ${span(now - Date.parse(since))}`;
   const left = retryAt === undefined ? undefined : Date.parse(retryAt) - now;
-  const retry = left === undefined ? '' : left > 0 ? `, next in ${span(left)}` : ', next now';
-  const serves = health !== 'done' && available === 'True' ? ', and serves all the same' : '';
-  const tries = failures > 0 ? `   failed tries: ${failures}${retry}` : '';
+  const retry = left === undefined ? '' : left > 0 ? `, next attempt in ${span(left)}` : ', retrying now';
+  const serves = health !== 'done' && available === 'True' ? ', still available' : '';
+  const tries = failures > 0 ? ` (${plural(failures, 'failed attempt')}${retry})` : '';
   return `${glyphs[health]} ${kind}/${name}  ${words[health]}, in state ${state}${time}${serves}${tries}`;
 }
 
 const acts = {
-  Time: 'it goes on by itself',
-  Dependency: 'it goes on by itself once that is there',
-  Retry: 'it is tried again by itself, until what is wrong is mended',
-  Person: 'nothing, until you act',
+  Time: 'Automatic. No action is required.',
+  Dependency: 'Automatic, after the dependency is resolved.',
+  Retry: 'Retried automatically until the cause is fixed.',
+  Person: 'Manual action is required.',
 } as const;
 
 /** What is behind it, whom it holds up, and what to do. */
@@ -88,38 +119,43 @@ function restOf({ cause, root, pod, blocks, similar, advice, ...why }: Why, now:
   ];
   const rows: [string, string | undefined][] = [
     [
-      'held by',
+      'Blocked by:',
       root === undefined || way.at(-1) === `${why.kind}/${why.name}` ? undefined : [...new Set(way)].join(' → '),
     ],
-    ['because', why.message.includes(cause?.message ?? '') ? undefined : cause?.message],
-    ['since', root === undefined ? undefined : when(root.since, now)],
+    ['Cause:', why.message.includes(cause?.message ?? '') ? undefined : cause?.message],
+    ['Since:', root === undefined ? undefined : when(root.since, now)],
     [
-      'last end',
+      'Last exit:',
       pod?.ended &&
-        `${when(pod.ended.at, now)}, exit code ${pod.ended.exitCode}${pod.ended.reason === 'OOMKilled' ? ' (no memory left)' : ''}, ${pod.restarts} restarts${pod.container === undefined ? '' : `, container ${pod.container}`}`,
+        `${when(pod.ended.at, now)}, exit code ${pod.ended.exitCode}${pod.ended.reason === 'OOMKilled' ? ' (out of memory)' : ''}, ${plural(pod.restarts, 'restart')}${pod.container === undefined ? '' : `, container ${pod.container}`}`,
     ],
-    ['ends', pod?.endsSince && endText(pod.endsSince, now)],
-    ['probe', pod?.probe && `${when(pod.probe.at, now)}, ${pod.probe.times} times: ${pod.probe.said}`],
-    ['node', pod?.lostNode && `does not answer since ${when(pod.lostNode.since, now)}`],
-    ['change', changeText(why, now)],
+    ['Terminating:', pod?.endsSince && endText(pod.endsSince, now)],
     [
-      'next',
+      'Probe failure:',
+      pod?.probe && `${when(pod.probe.at, now)}, ${plural(pod.probe.count, 'time')}: ${pod.probe.message}`,
+    ],
+    ['Node:', pod?.lostNode && `Unreachable since ${when(pod.lostNode.since, now)}`],
+    ['Recent change:', changeText(why, now)],
+    [
+      'Recovery:',
       root === undefined ? undefined : acts[root.needs === 'Time' && why.health === 'failed' ? 'Retry' : root.needs],
     ],
-    ['alike', similar.length === 0 ? undefined : similar.join(', ')],
-    ['holds up', blocks.length === 0 ? undefined : blocks.join(', ')],
+    ['Same cause:', similar.length === 0 ? undefined : similar.join(', ')],
+    ['Blocks:', blocks.length === 0 ? undefined : blocks.join(', ')],
   ];
   const told = table(rows.flatMap(([name, value]) => (value === undefined ? [] : [[`  ${name}`, value]])));
   const todo =
     advice === undefined
       ? ''
-      : [`what to do: ${advice.about}`, ...advice.commands.map((line) => `  ${line}`)].join('\n');
+      : [`Suggested action: ${advice.about}`, ...advice.commands.map((line) => `  ${line}`)].join('\n');
   return [told, todo].filter((part) => part !== '').join('\n');
 }
 
 function endText(at: string, now: number): string {
   const isDue = Date.parse(at) <= now;
-  return isDue ? `it was to end at ${when(at, now)}, and is still there` : `it has until ${at.slice(11)} to end`;
+  return isDue
+    ? `The grace period ended at ${when(at, now)}, but the Pod still exists.`
+    : `The grace period ends at ${at.slice(11)}.`;
 }
 
 /** Whether it is an outage or the work of somebody who changed something. */
@@ -130,9 +166,9 @@ function changeText(
   if (wasReadyUntil === undefined) return undefined;
   const before = changed === undefined ? Infinity : Date.parse(wasReadyUntil) - Date.parse(changed.at);
   if (changed === undefined || before > recentMs)
-    return `none, it is an outage: it was Ready with the same spec until ${when(wasReadyUntil, now)}`;
-  const how = before < 0 ? `at ${when(changed.at, now)}` : `${span(before)} before it was no longer Ready`;
-  return `${changed.what === 'spec' ? 'its spec was changed' : 'a rotation was asked for'} ${how}, by ${changed.by}`;
+    return `None. The resource was Ready with the same spec until ${when(wasReadyUntil, now)}.`;
+  const how = before < 0 ? `at ${when(changed.at, now)}` : `${span(before)} before the resource became not Ready`;
+  return `${changed.what === 'spec' ? 'The spec was changed' : 'A rotation was requested'} by ${changed.by} ${how}.`;
 }
 
 /** A change may take so long to show. */
@@ -148,21 +184,29 @@ export function when(at: string, now: number): string {
 }
 
 export function heardText(at: string | undefined, now: number): string {
-  return at === undefined ? '' : `\nthe operator is there: heard ${span(Math.max(0, now - Date.parse(at)))} ago\n`;
+  return at === undefined
+    ? ''
+    : `\nThe operator is running (last heartbeat ${span(Math.max(0, now - Date.parse(at)))} ago).\n`;
 }
 
 export function unreadText(home: string): string {
-  return `whether an operator runs is not known: you may not read its Lease in namespace ${plain(home)}\n\n`;
+  return `Warning: Could not check whether the operator is running, because you do not have permission to get its Lease in namespace ${plain(home)}.\n\n`;
 }
 
 /** Nobody keeps these statuses up to date. */
 export function silenceText(pulse: Pulse, advice: Advice, now: number): string {
   const says =
     pulse.is === 'silent' && pulse.since !== undefined
-      ? `no operator has spoken since ${when(pulse.since, now)}: what follows is what was true then`
-      : 'no operator has ever led here: nobody keeps what follows up to date';
+      ? `The last heartbeat of the operator was at ${when(pulse.since, now)}. The status below may be out of date.`
+      : 'No operator has run in this cluster, so the status below is not being updated.';
   return plain(
-    [`? ${says}`, `  what to do: ${advice.about}`, ...advice.commands.map((line) => `    ${line}`), '', ''].join('\n'),
+    [
+      `Warning: ${says}`,
+      `  Suggested action: ${advice.about}`,
+      ...advice.commands.map((line) => `    ${line}`),
+      '',
+      '',
+    ].join('\n'),
   );
 }
 
@@ -174,8 +218,8 @@ export function traceText(trace: Trace, indent = ''): string {
   const head = !trace.exists
     ? trace.step === undefined
       ? `${glyph} ${kind}/${name}  does not exist`
-      : `  ${kind}/${name}  not made yet`
-    : `${glyph} ${kind}/${name}  ${trace.again === true ? 'as above' : `${state}${says}`}`;
+      : `  ${kind}/${name}  not created yet`
+    : `${glyph} ${kind}/${name}  ${trace.again === true ? '(see above)' : `${state}${says}`}`;
   const lines = uses.map((used, index) => {
     const begins = used.step !== undefined && used.step !== uses[index - 1]?.step;
     const title = begins ? `${inner}${used.step}\n` : '';
@@ -186,39 +230,46 @@ export function traceText(trace: Trace, indent = ''): string {
 }
 
 /** Arrows, and outages among them with how long they took. */
-export function historyText(history: readonly Happening[], now: number, withNamespace: boolean): string {
-  if (history.length === 0) return 'nothing has happened\n';
+export function historyText(
+  history: readonly Happening[],
+  now: number,
+  { withNamespace, isWide }: TableLayout,
+): string {
+  if (history.length === 0) return 'No transitions or outages found.\n';
   const hasOutage = history.some(({ outage }) => outage !== undefined);
-  return table([
+  return messageTable(
     [
-      'AT',
-      ...(hasOutage ? ['UNTIL'] : []),
-      ...(withNamespace ? ['NAMESPACE'] : []),
-      '  RESOURCE',
-      'FROM',
-      'TO',
-      'BECAUSE',
-    ],
-    ...history.map(({ at, namespace, kind, name, from, to, why, outage, heldUp = [] }) => [
-      at.replace(/\.\d+Z$/, 'Z'),
-      ...(hasOutage ? [outage === undefined ? '' : endOf(outage, now)] : []),
-      ...(withNamespace ? [namespace] : []),
-      `${outage === undefined ? ' ' : glyphs.failed} ${kind}/${name}`,
-      from,
-      to,
       [
-        ...(outage?.served === true ? ['it served all the while'] : []),
-        ...(outage?.times === undefined ? [] : [`${outage.times} times`]),
-        why,
-        ...(heldUp.length === 0 ? [] : [`held up ${heldUp.join(', ')}`]),
-      ].join('; '),
-    ]),
-  ]);
+        'TIME',
+        ...(hasOutage ? ['END'] : []),
+        ...(withNamespace ? ['NAMESPACE'] : []),
+        '  RESOURCE',
+        'FROM',
+        'TO',
+        'CAUSE',
+      ],
+      ...history.map(({ at, namespace, kind, name, from, to, why, outage, heldUp = [] }) => [
+        at.replace(/\.\d+Z$/, 'Z'),
+        ...(hasOutage ? [outage === undefined ? '' : endOf(outage, now)] : []),
+        ...(withNamespace ? [namespace] : []),
+        `${outage === undefined ? ' ' : glyphs.failed} ${kind}/${name}`,
+        from,
+        to,
+        [
+          ...(outage?.served === true ? ['remained available'] : []),
+          ...(outage?.times === undefined ? [] : [`${outage.times} times`]),
+          why,
+          ...(heldUp.length === 0 ? [] : [`blocked ${heldUp.join(', ')}`]),
+        ].join('; '),
+      ]),
+    ],
+    isWide,
+  );
 }
 
 function endOf({ from, until }: NonNullable<Happening['outage']>, now: number): string {
   const ms = (until === undefined ? now : Date.parse(until)) - Date.parse(from ?? '');
-  return `${until ?? 'goes on'} (${from === undefined ? 'since when is not known' : span(ms)})`;
+  return `${until ?? 'ongoing'} (${from === undefined ? 'start time unknown' : span(ms)})`;
 }
 
 /** A line for each resource that does not stand as it stood before. */
@@ -236,7 +287,7 @@ export function changesText(
   const old = new Set(before.map(lineOf));
   const still = new Set(after.map(({ summary }) => keyFor(summary)));
   const lines = [
-    ...before.filter(({ summary }) => !still.has(keyFor(summary))).map(({ summary }) => `  ${place(summary)}  is gone`),
+    ...before.filter(({ summary }) => !still.has(keyFor(summary))).map(({ summary }) => `  ${place(summary)}  deleted`),
     ...after.map(lineOf).filter((line) => !old.has(line)),
     ...(after.length > 0 && after.every(({ summary }) => summary.ready === 'True') ? [`  ${headlineOf(after)}`] : []),
   ];

@@ -29,13 +29,13 @@ async function expectTranscript(command: string, situation?: string): Promise<vo
 
 it('without an operator', async () => {
   await expectTranscript('ui');
-  await expectTranscript('uninstall keystone/keystone');
+  await expectTranscript('teardown keystone/keystone');
   await cloud.apply('MariaDB', 'mariadb', {}, { finalizers: ['openstack.k8s.io/operator'] });
   await expectTranscript('backup');
   await expectTranscript('clouds-yaml');
   await expectTranscript('adopt mariadb');
-  await expectTranscript('uninstall -n operator');
-  await expectTranscript('uninstall --yes --timeout 2m');
+  await expectTranscript('teardown -n operator');
+  await expectTranscript('teardown --yes --timeout 2m');
 
   const { admin } = cloud;
   const client = withOther(admin, {
@@ -43,7 +43,7 @@ it('without an operator', async () => {
       options?.namespace === undefined ? Promise.reject(new ApiError('Forbidden', 'no')) : admin.list(type, options),
   });
   override({ connect: () => Promise.resolve({ client, namespace }) });
-  await expectTranscript('uninstall -n operator', 'without cluster-wide permissions');
+  await expectTranscript('teardown -n operator', 'without cluster-wide permissions');
 });
 
 it.each([
@@ -79,32 +79,32 @@ it('from a running cloud to its removal', async () => {
   override({ connect: () => Promise.resolve({ client: admin, namespace }) });
   await expectTranscript('backup', 'interrupted');
 
-  const step = (ok: boolean): string => JSON.stringify({ step: 'token', ok, seconds: 1.5, said: 'details' });
+  const step = (ok: boolean): string => JSON.stringify({ step: 'token', ok, seconds: 1.5, message: 'details' });
   for (const [situation, log] of Object.entries({ passed: step(true), failed: step(false), 'no steps': 'a crash' })) {
     override({ answerOf: () => Promise.resolve(`${log}\n`) });
     await expectTranscript('verify', situation);
   }
 
-  await expectTranscript('leftovers', 'none');
-  await expectTranscript('leftovers --delete keystone/keystone', 'the resource exists');
-  await expectTranscript('uninstall');
+  await expectTranscript('retained', 'none');
+  await expectTranscript('retained --delete keystone/keystone', 'the resource exists');
+  await expectTranscript('teardown');
 
   const memcached = [cloud.typeOf('Memcached'), { namespace, name: 'memcached' }] as const;
   await admin.mergePatch(...memcached, { metadata: { finalizers: ['example.com/backup'] } });
-  await say('uninstall', '--yes', '--timeout', '5m');
+  await say('teardown', '--yes', '--timeout', '5m');
   expect(out.split('\n').findLast((line) => line.includes('example.com/backup'))).toMatchSnapshot(
-    'uninstall, foreign finalizer',
+    'teardown, foreign finalizer',
   );
   await admin.mergePatch(...memcached, { metadata: { finalizers: [] } });
-  await say('uninstall', '--yes');
+  await say('teardown', '--yes');
   await cloud.clock.advance(60_000);
-  await expectTranscript('uninstall', 'all resources deleted');
+  await expectTranscript('teardown', 'all resources deleted');
 
-  await expectTranscript('leftovers');
-  await expectTranscript('leftovers --delete');
-  await expectTranscript('leftovers --delete mariadb/mariadb -A');
-  await expectTranscript('leftovers --delete mariadb/mariadb');
+  await expectTranscript('retained');
+  await expectTranscript('retained --delete');
+  await expectTranscript('retained --delete mariadb/mariadb -A');
+  await expectTranscript('retained --delete mariadb/mariadb');
   await cloud.apply('Keystone', 'second', { adminPasswordSecretName: 'keystone-admin-password' });
-  await expectTranscript('leftovers --delete keystone/keystone', 'in use');
+  await expectTranscript('retained --delete keystone/keystone', 'in use');
   await expectTranscript('clouds-yaml', 'Keystone is unavailable');
 });

@@ -17,7 +17,7 @@ export const words: Readonly<Record<Health, string>> = {
   done: 'Ready',
   waiting: 'waiting',
   failed: 'failing',
-  actionRequired: 'needs you',
-  unknown: 'not known',
+  actionRequired: 'action required',
+  unknown: 'unknown',
   paused: 'paused',
 };

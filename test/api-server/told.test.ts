@@ -69,7 +69,7 @@ describe('of a resource that was Ready, a Pod that', () => {
         kubectl('-n', namespace, 'get', 'events', '-o', 'custom-columns=:type,:note,:message');
       const channels = {
         get: kubectl('-n', namespace, 'get', kind, 'one'),
-        status: await openstack('status'),
+        status: await openstack('status', '-o', 'wide'),
         why: await openstack('why'),
         Event: events(),
       };

@@ -100,7 +100,7 @@ export async function openStage() {
         why: await say('why', `${kind}/${name}`),
         whyAll: await say('why'),
         whyCloud: await say('why', 'OpenStackControlPlane/cloud'),
-        status: await say('status'),
+        status: await say('status', '-o', 'wide'),
         history: await say('history', `${kind}/${name}`),
         page: plainText((await pages.ask(`/instances/${kind}/${namespace}/${name}`)).text),
         events: events

@@ -168,7 +168,7 @@ it('says who one is, and what it does not do', async () => {
 });
 
 it('lists what a deleted resource has left, and takes it away when told', async () => {
-  const left = (...args: string[]): Promise<string> => plugin('leftovers', ...args);
+  const left = (...args: string[]): Promise<string> => plugin('retained', ...args);
   expect(JSON.parse(await left('-o', 'json'))).toEqual({ items: [] });
   expect(await k('delete', 'keystone', 'keystone', timeoutFlag)).toContain('deleted');
   await sandbox.until('nothing has it in use', async () => !/(Deployment|Pod|Job)\//.test(await left()));
@@ -182,7 +182,7 @@ it('lists what a deleted resource has left, and takes it away when told', async 
 });
 
 it('puts together what a bug report needs', async () => {
-  const said = await plugin('bundle');
+  const said = await plugin('support-bundle');
   expect(said).toContain('$ kubectl openstack status -n openstack\n');
   expect(said).toMatch(/✓ Keystone\/keystone +Ready/);
   expect(said).toMatch(/\$ kubectl get events .*\n(.*\n)+.*keystone\/keystone/);

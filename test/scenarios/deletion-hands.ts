@@ -16,7 +16,7 @@ export async function uninstall(it: Scene, ...where: readonly string[]): Promise
   const cli = cliFor({ client, clock, namespace: it.namespace }, print, {
     kubectl: () => Promise.reject(new Error('it asks kubectl for nothing')),
   });
-  void run(['uninstall', ...where, '--yes', '--timeout', '2m'], cli).then((result) => (code = result));
+  void run(['teardown', ...where, '--yes', '--timeout', '2m'], cli).then((result) => (code = result));
   await it.until('uninstall has ended', async () => code !== undefined, 150);
   expect(code, said).toBe(0);
 }

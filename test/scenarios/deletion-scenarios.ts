@@ -68,7 +68,7 @@ const local: readonly Row[] = [
     drops: { Retain: false, Delete: false },
   },
   {
-    how: 'by kubectl openstack uninstall',
+    how: 'by kubectl openstack teardown',
     act: (it) => uninstall(it, '-n', it.namespace),
     leaves: { Retain: 'data', Delete: 'nothing' },
     drops: { Retain: false, Delete: true },

@@ -6,32 +6,39 @@ import { Annotation } from '../../machines/engine/annotations.ts';
 import { storedStatus } from '../../machines/engine/status/stored.ts';
 import type { Cli } from '../cli.ts';
 import type { Entry } from '../cloud.ts';
+import { CommandError, confirm, ExitCode, yesOption, type CommandContext, type CommandDefinition } from '../command.ts';
+import { loadResource, resourceArgument } from '../resources.ts';
 import { childTypes, listOurs, ownerOf } from '../held.ts';
 import { span, table } from '../text.ts';
 
-/**
- * Shows the objects that a resource cannot have because nothing proves them its own, and has them taken over if a person
- * says so: by their uids, so that nothing that comes later under their names is, and with a word on each of them, for which
- * that person needs the right to change it. Resolves to the exit code.
- */
-export async function adopt(entry: Entry, cli: Cli, client: KubeClient, isSure: boolean): Promise<number> {
+export const adoptCommand: CommandDefinition<{ yes: boolean }> = {
+  name: 'adopt',
+  summary: 'Let a resource adopt existing objects',
+  description:
+    'Resolve a NameConflict. List the existing objects whose names a resource needs but that have no valid ownership ' +
+    'signature, and let the resource adopt them with their data. Objects are adopted by UID, so an object that is ' +
+    'later created with the same name is not adopted.\n\n' +
+    'Requires permission to list and patch the custom resources and the objects to adopt.',
+  arguments: [resourceArgument],
+  options: [yesOption],
+  examples: { 'Adopt a restored Secret and volume': 'adopt -n openstack mariadb/cloud-mariadb' },
+  run: async (context, { yes }) => adopt((await loadResource(context, 'text')).entry, context, yes),
+};
+
+async function adopt(entry: Entry, { cli, client }: CommandContext, isConfirmed: boolean): Promise<number> {
   const { kind, name } = entry.summary;
   const found = await inTheWay(entry, cli, client);
   if (found.length === 0) {
-    cli.print(plain(`nothing is in the way of ${kind}/${name}\n`));
-    return 0;
+    cli.print(plain(`${kind}/${name} has no name conflicts. There is nothing to adopt.\n`));
+    return ExitCode.success;
   }
   cli.print(foundText(found, cli.clock.now()));
   const free = found.filter((object) => controllerOf(object) === undefined);
   if (free.length === 0) {
-    cli.print('what belongs to another cannot be adopted: delete or rename it, or give this resource another name\n');
-    return 1;
+    const message = `An object that has another controller cannot be adopted. Delete the object, or recreate ${kind}/${name} with a different name.`;
+    throw new CommandError(message, ExitCode.incomplete);
   }
-  const question = `let ${kind}/${name} take over ${free.map(label).join(', ')}, with what is in it?`;
-  if (!isSure && !(await cli.ask(plain(question)))) {
-    cli.complain('nothing was adopted; --yes says that it is to be done\n');
-    return 1;
-  }
+  await confirm(cli, isConfirmed, plain(`Let ${kind}/${name} adopt ${free.map(label).join(', ')} with their data?`));
   for (const object of free) {
     const type = typesOf(cli).find((candidate) => candidate.kind === object.kind);
     const metadata = { uid: object.metadata.uid, annotations: { [Annotation.handOverTo]: `${kind}/${name}` } };
@@ -41,8 +48,8 @@ export async function adopt(entry: Entry, cli: Cli, client: KubeClient, isSure: 
   await client.mergePatch(entry.kind.type, refOf(entry.cr), {
     metadata: { annotations: { [Annotation.adopt]: value } },
   });
-  cli.print(plain(`${kind}/${name} takes over ${free.map(label).join(', ')}\n`));
-  return 0;
+  cli.print(plain(`Requested that ${kind}/${name} adopt ${free.map(label).join(', ')}.\n`));
+  return ExitCode.success;
 }
 
 /** Those that its status names, and those that say they are its own and bear no proof, or one of the same lost key. */
@@ -103,15 +110,15 @@ function foundText(found: readonly KubeObject[], now: number): string {
     const { uid = '', creationTimestamp } = object.metadata;
     const owner = controllerOf(object);
     const mark = ownerOf(object);
-    const says = mark === undefined ? 'nobody, it says' : `${mark}, it says`;
+    const unverified = mark === undefined ? 'none' : `${mark} (no valid signature)`;
     return [
       `  ${label(object)}`,
       uid,
       creationTimestamp === undefined ? '' : span(now - Date.parse(creationTimestamp)),
-      owner === undefined ? `${says}; nothing proves it` : `${owner}, which controls it`,
+      owner === undefined ? unverified : `${owner} (controller)`,
     ];
   });
-  return table([['  IN THE WAY', 'UID', 'AGE', 'OF'], ...rows]);
+  return table([['  CONFLICTING OBJECT', 'UID', 'AGE', 'OWNER'], ...rows]);
 }
 
 function label({ kind, metadata }: KubeObject): string {

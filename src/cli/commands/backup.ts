@@ -1,14 +1,12 @@
+import { Argument } from 'commander';
 import { Builtin, refOf } from '../../kube/object.ts';
 import { plain } from '../../kube/plain.ts';
 import { Annotation, Label } from '../../machines/engine/annotations.ts';
 import { isReady } from '../../machines/parts/pods/pods.ts';
 import { Misuse } from '../../misuse.ts';
-import { pickBehind, type CloudVerb } from '../cloud.ts';
-
-interface Backup extends CloudVerb {
-  /** By which kubectl finds the same cluster. */
-  readonly where: readonly string[];
-}
+import { pickBehind } from '../cloud.ts';
+import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
+import { loadResources } from '../resources.ts';
 
 /**
  * Creates a consistent dump without blocking writes. The dump omits database users, which the operator manages. It drops each
@@ -25,15 +23,23 @@ exec mariadb-dump $own --single-transaction --quick --routines --add-drop-databa
  */
 const trailer = /\n-- Dump completed on [^\n]+\n$/;
 
-/**
- * Writes all databases of a MariaDB to standard output as SQL. Records the time on the MariaDB only if the dump is complete.
- *
- * @returns The exit code: 0 for a complete dump, otherwise 1.
- */
-export async function backup({ where, ...asked }: Backup): Promise<number> {
-  const { cli, client } = asked;
-  if (cli.isTerminal) throw new Misuse('a copy goes into a file: kubectl openstack backup > cloud.sql');
-  const { cr, kind, summary } = pickBehind(asked, 'MariaDB', 'has no databases: name a MariaDB or its control plane');
+export const backupCommand: CommandDefinition = {
+  name: 'backup',
+  summary: 'Dump all databases as SQL',
+  description:
+    'Write a consistent dump of all databases to standard output while the services keep running. The time of a ' +
+    'complete dump is recorded in the BackedUp condition. The dump does not contain Secrets or images.\n\n' +
+    'Requires permission to list and patch the custom resources, to list Pods and to run kubectl exec.',
+  arguments: [new Argument('[resource...]', 'Control plane or MariaDB. Optional if the namespace has only one.')],
+  examples: { 'Back up the databases': 'backup -n openstack > cloud.sql' },
+  run: backup,
+};
+
+async function backup(context: CommandContext): Promise<number> {
+  const { cli, client, kubectlFlags } = context;
+  if (cli.isTerminal) throw new Misuse('Redirect the output to a file: kubectl openstack backup > cloud.sql');
+  const { all } = await loadResources(context, 'file');
+  const { cr, kind, summary } = pickBehind(context, all, 'MariaDB');
   const { namespace, name } = summary;
   const labelSelector = Object.entries({ [Label.instance]: name, [Label.name]: 'mariadb', [Label.component]: 'server' })
     .map((label) => label.join('='))
@@ -41,17 +47,15 @@ export async function backup({ where, ...asked }: Backup): Promise<number> {
   const { items } = await client.list(Builtin.Pod, { namespace, labelSelector });
   const pod = items.find(isReady);
   if (pod === undefined) {
-    cli.complain(
-      plain(`no server of MariaDB/${name} answers: kubectl openstack why -n ${namespace} mariadb/${name}\n`),
-    );
-    return 1;
+    const message = `MariaDB/${name} has no ready Pod. To find the cause, run: kubectl openstack why -n ${namespace} mariadb/${name}`;
+    throw new CommandError(message, ExitCode.incomplete);
   }
   const at = new Date(cli.clock.now()).toISOString();
   const exec = ['exec', '-n', namespace, pod.metadata.name, '-c', 'mariadb', '--', 'sh', '-ec', dump];
-  const problem = await cli.download([...where, ...exec]).then(findProblem, (error: Error) => error.message);
+  const problem = await cli.download([...kubectlFlags, ...exec]).then(findProblem, (error: Error) => error.message);
   if (problem !== undefined) {
-    cli.complain(plain(`Error: the backup is incomplete (${problem}). Delete the file and run the command again.\n`));
-    return 1;
+    const message = `The backup is incomplete (${problem}). Delete the file and run the command again.`;
+    throw new CommandError(message, ExitCode.incomplete);
   }
   await client.mergePatch(kind.type, refOf(cr), { metadata: { annotations: { [Annotation.backedUpAt]: at } } });
   cli.complain(
@@ -60,7 +64,7 @@ export async function backup({ where, ...asked }: Backup): Promise<number> {
         `The dump does not contain encryption keys. Also back up the Secrets in namespace ${namespace}. See docs/backup.md.\n`,
     ),
   );
-  return 0;
+  return ExitCode.success;
 }
 
 function findProblem({ code, tail }: { code: number; tail: string }): string | undefined {

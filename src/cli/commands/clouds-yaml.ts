@@ -1,3 +1,4 @@
+import { Argument, Option } from 'commander';
 import { stringify } from 'yaml';
 import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
@@ -7,42 +8,45 @@ import { storedStatus } from '../../machines/engine/status/stored.ts';
 import { adminPasswordIn } from '../../machines/parts/openstack/identity.ts';
 import type { Secured } from '../../machines/parts/spec.ts';
 import { messageOf } from '../../web/instances.ts';
-import { pickBehind, type CloudVerb } from '../cloud.ts';
+import { pickBehind } from '../cloud.ts';
+import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
+import { loadResources } from '../resources.ts';
 import { admin } from './verify/admin-pod.ts';
-
-interface CloudsYaml extends CloudVerb {
-  /** CloudVerb for what is reached from inside the cluster, whatever else there is. */
-  readonly isInternal: boolean;
-}
 
 interface Keystone {
   readonly spec: { readonly region: string; readonly adminPasswordSecretName?: string } & Secured;
   readonly status: { readonly apiEndpoint: string; readonly publicEndpoint?: string };
 }
 
-/**
- * Prints the file by which `openstack` and its libraries are the user admin of a cloud, and nothing else: it is sent on as
- * it is. Resolves to the exit code.
- */
-export async function cloudsYaml({ isInternal, ...asked }: CloudsYaml): Promise<number> {
-  const { cli, client, all } = asked;
-  const refuse = (why: string): number => {
-    cli.complain(`${plain(why)}\n`);
-    return 1;
-  };
+export const cloudsYamlCommand: CommandDefinition<{ internal?: true }> = {
+  name: 'clouds-yaml',
+  summary: 'Print a clouds.yaml file for the admin user',
+  description:
+    'Print a clouds.yaml file with which the OpenStack client authenticates as the admin user. The file contains the ' +
+    'admin password.\n\nRequires permission to list the custom resources and to get the admin password Secret.',
+  arguments: [new Argument('[resource...]', 'Control plane or Keystone. Optional if the namespace has only one.')],
+  options: [new Option('--internal', 'Use the in-cluster endpoint even if a public endpoint exists')],
+  examples: { 'Write the file for the OpenStack client': 'clouds-yaml -n openstack > clouds.yaml' },
+  run: (context, { internal }) => cloudsYaml(context, internal === true),
+};
+
+async function cloudsYaml(context: CommandContext, isInternal: boolean): Promise<number> {
+  const { cli, client } = context;
+  const { all } = await loadResources(context, 'file');
+  const notReady = (message: string): CommandError => new CommandError(message, ExitCode.incomplete);
   if (!all.some(({ summary }) => summary.kind === 'Keystone'))
-    return refuse('there is no Keystone here yet: kubectl openstack status -w (another namespace? -n NAMESPACE)');
-  const { cr, summary } = pickBehind(asked, 'Keystone', 'is no cloud: name its control plane or its Keystone');
+    throw notReady('This namespace has no Keystone yet. To wait for it, run: kubectl openstack status --watch');
+  const { cr, summary } = pickBehind(context, all, 'Keystone');
   const { namespace, name, madeBy } = summary;
-  const remedy = `kubectl openstack why -n ${namespace} keystone/${name} tells more`;
+  const remedy = `To find the cause, run: kubectl openstack why -n ${namespace} keystone/${name}`;
   const stored = storedStatus(cr);
   const lack = stored?.conditions.find(({ type, status }) => needed.includes(type) && status !== 'True');
   if (stored === undefined || lack !== undefined)
-    return refuse(`nobody can log in to Keystone/${name} now: ${lack?.message ?? messageOf(summary)}\n${remedy}`);
+    throw notReady(`Keystone/${name} cannot authenticate users now: ${lack?.message ?? messageOf(summary)}\n${remedy}`);
   const { spec, status } = cr as KubeObject & Keystone;
   const { secret, key } = adminPasswordIn(name, spec);
   const password = await valueIn(client, { namespace, name: secret }, key);
-  if (password === undefined) return refuse(`there is no Secret/${secret} with the key '${key}'\n${remedy}`);
+  if (password === undefined) throw notReady(`Secret/${secret} does not exist or has no key '${key}'.\n${remedy}`);
   const publicUrl = isInternal ? undefined : status.publicEndpoint;
   const url = publicUrl ?? status.apiEndpoint;
   const cloud = madeBy?.name ?? name;
@@ -59,12 +63,16 @@ export async function cloudsYaml({ isInternal, ...asked }: CloudsYaml): Promise<
   if (isOwn)
     cli.complain(
       plain(
-        `whom it trusts: kubectl get -n ${namespace} keystone/${name} -o jsonpath='{.status.certificate.authority}' >${cloud}.crt\n`,
+        `The file refers to a CA bundle. To save it, run: kubectl get -n ${namespace} keystone/${name} -o jsonpath='{.status.certificate.authority}' >${cloud}.crt\n`,
       ),
     );
   if (publicUrl === undefined)
-    cli.complain(plain(`${url} answers inside the cluster only: docs/use-your-cloud.md has a Pod that uses it\n`));
-  return 0;
+    cli.complain(
+      plain(
+        `Note: ${url} is reachable only from inside the cluster. To run the client in a Pod, see docs/use-your-cloud.md.\n`,
+      ),
+    );
+  return ExitCode.success;
 }
 
 /** It answers, and admin has the password of the Secret. What else it may wait for, when it is not Ready, is no hindrance. */
@@ -87,7 +95,7 @@ async function valueIn(client: KubeClient, ref: ObjectRef, key: string): Promise
   } catch (error) {
     if (isApiError(error, 'NotFound')) return undefined;
     if (!isApiError(error, 'Forbidden')) throw error;
-    const way = 'ask for the right to get it, or somebody who has that for the file';
-    throw new Error(`you may not read Secret/${ref.name}, which has the password: ${way}`, { cause: error });
+    const message = `You do not have permission to get Secret/${ref.name}, which contains the admin password. Request the permission or the file from an administrator.`;
+    throw new Error(message, { cause: error });
   }
 }

@@ -1,40 +1,53 @@
-import type { KubeClient } from '../../kube/client.ts';
-import { refOf } from '../../kube/object.ts';
+import { Argument, Option } from 'commander';
 import { Annotation } from '../../machines/engine/annotations.ts';
 import { rotatesOf } from '../../machines/engine/asked.ts';
+import { FORCE_SUFFIX, ROTATION_PENDING } from '../../machines/engine/rotation-gate.ts';
+import { storedStatus } from '../../machines/engine/status/stored.ts';
 import { Misuse } from '../../misuse.ts';
-import type { Cli } from '../cli.ts';
 import { pick, type Entry } from '../cloud.ts';
+import { CommandError, ExitCode, type CommandDefinition } from '../command.ts';
+import { annotate, displayName, loadResources } from '../resources.ts';
 
-/** `rotate keystone/keystone db-password`: another password, once. */
-export async function rotate(
-  all: readonly Entry[],
-  words: readonly string[],
-  cli: Cli,
-  client: KubeClient,
-  isForced: boolean,
-): Promise<number> {
-  const what = words.at(-1) ?? '';
-  const isNamed = words.length > 1 && all.some(({ kind }) => rotatesOf(kind).includes(what));
-  const { kind, cr, summary } = pick(cli.kinds, all, isNamed ? words.slice(0, -1) : words.slice(0, 1));
-  const known = rotatesOf(kind);
-  if (!known.includes(what)) throw new Misuse(`say what of ${summary.kind}/${summary.name}: ${choice(known, all)}`);
-  const pending = storedStatus(cr)?.conditions.find(({ type }) => type === ROTATION_PENDING);
-  // The annotation holds one request, so a second request would discard the first.
-  if (pending !== undefined && cr.metadata.annotations?.[Annotation.rotate]?.startsWith(`${what}=`) === false)
-    throw new Misuse(
-      `${summary.kind}/${summary.name} has a pending rotation. Wait for it, or remove the annotation ${Annotation.rotate} to cancel it. Currently, ${pending.message}`,
-    );
-  const asked = `${what}=${new Date(cli.clock.now()).toISOString()}${isForced ? FORCE_SUFFIX : ''}`;
-  await client.mergePatch(kind.type, refOf(cr), { metadata: { annotations: { [Annotation.rotate]: asked } } });
-  cli.print(
-    `${summary.kind}/${summary.name} gets another ${what}: kubectl openstack status -w tells when it is done\n`,
-  );
-  return 0;
-}
+export const rotateCommand: CommandDefinition<{ force?: true }> = {
+  name: 'rotate',
+  summary: 'Rotate a password, key or certificate',
+  description:
+    'Request the rotation of a credential. The operator generates a new value and restarts the Pods that use it. ' +
+    'Omit the credential to list the credentials of a resource.\n\n' +
+    'Requires permission to list and patch the custom resources.',
+  arguments: [
+    new Argument('<resource>', 'KIND/NAME, or a name that only one resource has'),
+    new Argument('[credential]', 'Name of the credential, such as db-password'),
+  ],
+  options: [new Option('--force', 'Start the rotation even if some Pods cannot receive the new value')],
+  examples: {
+    'List the credentials of Keystone': 'rotate -n openstack keystone/cloud-keystone',
+    'Rotate its database password': 'rotate -n openstack keystone/cloud-keystone db-password',
+  },
+  async run(context, { force }) {
+    const { cli, args } = context;
+    const [resource = '', credential = ''] = args;
+    const { all } = await loadResources(context, 'text');
+    const entry = pick(cli.kinds, all, [resource]);
+    if (!rotatesOf(entry.kind).includes(credential)) throw new Misuse(describeChoices(entry, all));
+    const pending = storedStatus(entry.cr)?.conditions.find(({ type }) => type === ROTATION_PENDING);
+    const previous = entry.cr.metadata.annotations?.[Annotation.rotate];
+    // The annotation holds one request, so a second request would discard the first.
+    if (pending !== undefined && previous?.startsWith(`${credential}=`) === false)
+      throw new CommandError(
+        `${displayName(entry)} has a pending rotation. Wait for it, or remove the annotation ${Annotation.rotate} to cancel it.\n${pending.message}`,
+      );
+    const request = `${credential}=${new Date(cli.clock.now()).toISOString()}${force ? FORCE_SUFFIX : ''}`;
+    await annotate(context, entry, { [Annotation.rotate]: request });
+    const watch = `kubectl openstack status -n ${entry.summary.namespace} --watch`;
+    cli.print(`Requested the rotation of ${credential} for ${displayName(entry)}. To follow it, run: ${watch}\n`);
+    return ExitCode.success;
+  },
+};
 
-function choice(known: readonly string[], all: readonly Entry[]): string {
-  if (known.length > 0) return known.join(', ');
-  const others = all.filter(({ kind }) => rotatesOf(kind).length > 0);
-  return `it has none itself; ${others.map(({ kind, summary }) => `${summary.kind.toLowerCase()}/${summary.name} has ${rotatesOf(kind).join(', ')}`).join('; ')}`;
+function describeChoices(entry: Entry, all: readonly Entry[]): string {
+  const list = ({ kind }: Entry): string => rotatesOf(kind).join(', ');
+  if (list(entry) !== '') return `Specify a credential of ${displayName(entry)}: ${list(entry)}.`;
+  const others = all.filter((other) => list(other) !== '').map((other) => `\n  ${displayName(other)}: ${list(other)}`);
+  return `${displayName(entry)} has no credentials to rotate.${others.length === 0 ? '' : ' These resources do:'}${others.join('')}`;
 }

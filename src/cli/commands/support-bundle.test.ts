@@ -36,11 +36,11 @@ it('a bundle has what one would ask next, and nothing that a Secret holds, in wh
     },
   });
   let code: number | undefined;
-  void run(['bundle', '--context', 'prod'], cli).then((ends) => (code = ends));
+  void run(['support-bundle', '--context', 'prod'], cli).then((ends) => (code = ends));
   await cloud.clock.until(() => code !== undefined, 600_000);
 
   expect(code).toBe(0);
-  expect(said).toMatch(/\$ kubectl openstack status -n default\n[^$]*✓ Keystone\/keystone +Ready/);
+  expect(said).toMatch(/\$ kubectl openstack status -n default -o wide\n[^$]*✓ Keystone\/keystone +Ready/);
   expect(said).toMatch(/\$ kubectl logs -n default keystone-api-\S+ --all-containers --tail=200\n(.*\n)+all is well/);
   expect(asked.every((one) => one.startsWith('--context prod '))).toBe(true);
   for (const { of, is } of passwords) {
@@ -63,11 +63,11 @@ it('there is none where nobody may read the Secrets: what they hold could not be
   let said = '';
   expect(
     await run(
-      ['bundle'],
+      ['support-bundle'],
       cliFor({ client, clock: cloud.clock }, (text) => void (said += text)),
     ),
   ).toBe(3);
-  expect(said).toMatch(/^secrets is forbidden.*\n.*get, list/);
+  expect(said).toMatch(/^Error: secrets is forbidden.*\n.*support-bundle --help/);
   expect(said).not.toContain('$ kubectl');
 });
 

@@ -1,43 +1,39 @@
-import type { KubeClient } from '../../kube/client.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
 import { withoutSecrets } from '../../runtime/loop/secret-text.ts';
 import { version } from '../../version.ts';
-import type { Cli } from '../cli.ts';
 import { readCloud } from '../cloud.ts';
+import { ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { pageByPage } from '../held.ts';
 import { home, homeOf } from '../operator.ts';
 
-interface Bundle {
-  readonly cli: Cli;
-  readonly client: KubeClient;
-  readonly namespace: string;
-  /** By which kubectl finds the same cluster. */
-  readonly where: readonly string[];
-  /** What this program says to a command of its own. */
-  readonly say: (...args: readonly string[]) => Promise<string>;
-}
+export const supportBundleCommand: CommandDefinition = {
+  name: 'support-bundle',
+  summary: 'Print a support bundle for a bug report',
+  description:
+    'Print the resources, Events and logs of a namespace and the logs of the operator. Tokens and the values of the ' +
+    "namespace's Secrets are redacted.\n\n" +
+    'Requires read access to the namespace. This includes its Secrets, because the command must know which values to redact.',
+  examples: { 'Save a support bundle': 'support-bundle -n openstack > bundle.txt' },
+  run: printBundle,
+};
 
-/**
- * For a bug report: what one would ask next, each command with its answer, without anything that a Secret of the namespace
- * holds, in whatever writing. Reads only. Throws `Forbidden` where the Secrets may not be read: nobody could strike them out.
- */
-export async function bundle({ cli, client, namespace, where, say }: Bundle): Promise<number> {
+async function printBundle({ cli, client, namespace = '', kubectlFlags, capture }: CommandContext): Promise<number> {
   const values = (await Array.fromAsync(pageByPage(client, Builtin.Secret, { namespace, limit: 100 }))).flatMap(
     valuesIn,
   );
   const print = (command: string, answer: string): void =>
     cli.print(`$ ${command}\n${withoutTokens(withoutSecrets(answer.trimEnd(), values))}\n\n`);
   const kubectl = async (...args: readonly string[]): Promise<void> =>
-    print(`kubectl ${args.join(' ')}`, await cli.answerOf([...where, ...args]));
+    print(`kubectl ${args.join(' ')}`, await cli.answerOf([...kubectlFlags, ...args]));
   const own = async (...args: readonly string[]): Promise<void> =>
-    print(`kubectl openstack ${args.join(' ')}`, await say(...args));
+    print(`kubectl openstack ${args.join(' ')}`, await capture(...args));
 
   cli.print(`# kubectl-openstack ${version}, ${new Date(cli.clock.now()).toISOString()}\n\n`);
   await kubectl('version');
-  await own('status', '-n', namespace);
+  await own('status', '-n', namespace, '-o', 'wide');
   await own('why', '-n', namespace);
-  await own('history', '-n', namespace, '--since', '2d');
+  await own('history', '-n', namespace, '--since', '2d', '-o', 'wide');
   await kubectl('get', 'openstack', '-n', namespace, '-o', 'yaml');
   await kubectl('get', objects, '-n', namespace, '-o', 'wide');
   await kubectl('get', 'events', '-n', namespace, '--sort-by=.metadata.creationTimestamp');
@@ -53,8 +49,10 @@ export async function bundle({ cli, client, namespace, where, say }: Bundle): Pr
     await kubectl(...logs);
     if (hasRestarted(pod)) await kubectl(...logs, '--previous');
   }
-  cli.complain(`read it before you send it: what Secrets of ${namespace} hold is struck out, and nothing else is\n`);
-  return 0;
+  cli.complain(
+    `Review the bundle before you share it. Only tokens and the values of Secrets in namespace ${namespace} are redacted.\n`,
+  );
+  return ExitCode.success;
 }
 
 const objects = 'pods,jobs,deployments,statefulsets,daemonsets,persistentvolumeclaims,services,poddisruptionbudgets';

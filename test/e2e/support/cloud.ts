@@ -24,7 +24,7 @@ export async function ensureOperator(): Promise<void> {
 /** Whatever is there of ours: resources, operator, kinds, and the key. */
 export async function uninstall(): Promise<void> {
   if ((await get(operatorNamespace, 'deployment', 'openstack-operator')) !== undefined)
-    await plugin(cluster().kubeconfig, 'uninstall', '-A', '--yes');
+    await plugin(cluster().kubeconfig, 'teardown', '-A', '--yes');
   for (const which of ['-k=config/', '-k=crds/', '-f=config/namespace.yaml'])
     await kubectl(['delete', which, '--ignore-not-found', within(90)]);
 }

@@ -12,7 +12,7 @@ const otherwise = (bin: string): readonly (readonly [string, string])[] => [
   ['sudo skopeo login registry.site && sudo helm registry login registry.site', 'true'],
   ['registry.site', registry],
   ['/usr/local/bin/', bin],
-  ['uninstall -A', 'uninstall -A --yes'],
+  ['teardown -A', 'teardown -A --yes'],
 ];
 
 /** Programs that this machine has elsewhere or not at all; its registry speaks plain HTTP. */

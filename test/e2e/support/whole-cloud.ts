@@ -71,7 +71,7 @@ export async function verify(namespace = cloud): Promise<string[]> {
 }
 
 /** Parses the output of `kubectl openstack verify -o json`. */
-export function parseVerifySteps(output: string): readonly { step: string; ok: boolean; said: string }[] {
+export function parseVerifySteps(output: string): readonly { step: string; ok: boolean; message: string }[] {
   return (JSON.parse(output) as { items: ReturnType<typeof parseVerifySteps> }).items;
 }
 

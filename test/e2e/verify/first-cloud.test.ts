@@ -38,6 +38,6 @@ it('from nothing to a cloud that is verified, used, broken, mended and taken awa
       expect(said).toMatch(/^clean\b/m);
       console.log(`verified ${Math.round((Date.now() - start) / 1000)} s after the first line`);
     }
-    if (text.includes(' leftovers ')) expect(said).toContain('cloud-keystone-admin-password');
+    if (text.includes(' retained ')) expect(said).toContain('cloud-keystone-admin-password');
   }
 });

@@ -46,8 +46,8 @@ describe('kubectl openstack verify', () => {
         const { code, said, complained } = await begin().ended;
         console.log(`${fault}\n${said}${complained}`);
         const failed = parseVerifySteps(said).find(({ ok }) => !ok);
-        told.push(`${fault} (${Math.round((Date.now() - start) / 1000)} s): ${failed?.said}`);
-        expect(failed).toMatchObject({ step, said: expect.stringMatching(says) });
+        told.push(`${fault} (${Math.round((Date.now() - start) / 1000)} s): ${failed?.message}`);
+        expect(failed).toMatchObject({ step, message: expect.stringMatching(says) });
         expect(code).toBe(1);
       } finally {
         await mend();

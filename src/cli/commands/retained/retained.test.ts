@@ -32,7 +32,7 @@ beforeEach(async () => {
 async function say(...args: string[]): Promise<number> {
   [out, err, asked] = ['', '', []];
   let code: number | undefined;
-  const ended = run(['leftovers', ...args], cli).then((result) => (code = result));
+  const ended = run(['retained', ...args], cli).then((result) => (code = result));
   await cloud.clock.until(() => code !== undefined, 600_000);
   return ended;
 }
@@ -50,7 +50,7 @@ const names = (): string[] =>
     .flatMap((type) => cloud.world.api.store.list(type, namespace))
     .map(({ metadata }) => metadata.name);
 
-describe('kubectl openstack leftovers', () => {
+describe('kubectl openstack retained', () => {
   it('tells what is left, whose it was, how large it is and how old', async () => {
     expect(await say()).toBe(0);
     expect(out).not.toMatch(/(Secret|PersistentVolumeClaim)\//);
@@ -64,8 +64,8 @@ describe('kubectl openstack leftovers', () => {
     expect(out).toMatch(/^Keystone\/keystone +Secret\/keystone-fernet-keys +\d+ B +3d/m);
     expect(out).not.toContain('emcached');
     expect(await say('mariadb/mariadb', '-o', 'json')).toBe(0);
-    const { items } = JSON.parse(out) as { items: { of: string }[] };
-    expect(new Set(items.map(({ of }) => of))).toEqual(new Set(['MariaDB/mariadb']));
+    const { items } = JSON.parse(out) as { items: { owner: string }[] };
+    expect(new Set(items.map(({ owner }) => owner))).toEqual(new Set(['MariaDB/mariadb']));
   });
 
   it('deletes what was of the resource that is named, after it has said what is lost', async () => {

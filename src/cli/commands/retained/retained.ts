@@ -1,80 +1,103 @@
+import { Argument, Option } from 'commander';
 import type { KubeClient } from '../../../kube/client.ts';
 import { isApiError } from '../../../kube/errors.ts';
 import { Builtin, type KubeObject, refOf } from '../../../kube/object.ts';
 import { plain } from '../../../kube/plain.ts';
 import type { Kind } from '../../../machines/engine/kind.ts';
 import { Misuse } from '../../../misuse.ts';
-import type { Cli } from '../../cli.ts';
 import { kindNamed, readCloud, type Entry } from '../../cloud.ts';
+import {
+  allNamespacesOption,
+  CommandError,
+  confirm,
+  ExitCode,
+  outputOption,
+  toJson,
+  yesOption,
+} from '../../command.ts';
+import type { CommandContext, CommandDefinition } from '../../command.ts';
+import { plural } from '../../text.ts';
 import { listOurs, ownerOf } from '../../held.ts';
 import { gapText, type Leftover, leftoversText, lossText, wayOut } from './text.ts';
 import { usersIn } from './users.ts';
 
-export interface Leftovers {
-  readonly cli: Cli;
-  readonly client: KubeClient;
-  /** Undefined: all. */
-  readonly namespace: string | undefined;
-  /** Of these resources, `kind/name`; of all where there is none. */
-  readonly words: readonly string[];
-  readonly format: string;
-  readonly isToGo: boolean;
-  /** A person has said that it is to be done. */
-  readonly isSure: boolean;
+interface Flags {
+  readonly output: 'text' | 'json';
+  readonly delete?: true;
+  readonly yes: boolean;
 }
 
-/** Shows what resources with `deletionPolicy: Retain` have left, and deletes what was of those that are named. */
-export async function leftovers(job: Leftovers): Promise<number> {
-  const { cli, namespace, words, format, isToGo } = job;
-  if (isToGo && namespace === undefined) throw new Misuse('--delete is of one namespace: -n NAMESPACE');
-  const owners = words.map((word) => ownerIn(cli.kinds, word));
+export const retainedCommand: CommandDefinition<Flags> = {
+  name: 'retained',
+  summary: 'List or delete the data of deleted resources',
+  description:
+    'List the Secrets and PersistentVolumeClaims that remain after resources with deletionPolicy: Retain were deleted. ' +
+    'With --delete, permanently delete those of the named resources, unless they are in use.\n\n' +
+    'Requires permission to list the custom resources, Secrets, PersistentVolumeClaims, workloads and Pods. ' +
+    '--delete also requires permission to delete Secrets and PersistentVolumeClaims.',
+  arguments: [new Argument('[owner...]', 'Deleted resources as KIND/NAME. Required with --delete.')],
+  options: [
+    allNamespacesOption,
+    outputOption('text', 'json'),
+    new Option('--delete', 'Permanently delete the retained objects of the named resources'),
+    yesOption,
+  ],
+  examples: {
+    'List retained data': 'retained -n openstack',
+    'Permanently delete the images of a deleted Glance': 'retained -n openstack --delete glance/cloud-glance',
+  },
+  run: listOrDelete,
+};
+
+async function listOrDelete(job: CommandContext, flags: Flags): Promise<number> {
+  const { cli, namespace, args } = job;
+  if (flags.delete && namespace === undefined)
+    throw new Misuse('--delete cannot be combined with --all-namespaces. Use -n NAMESPACE.');
+  const owners = args.map((word) => ownerIn(cli.kinds, word));
   const all = await read(job);
   const found = all.filter(({ of }) => owners.length === 0 || owners.includes(of ?? ''));
-  if (isToGo) return remove(job, owners, found, all);
-  const items = found.map(({ object: { kind, metadata }, ...rest }) => ({
+  if (flags.delete) return remove(job, flags.yes, owners, found, all);
+  const items = found.map(({ object: { kind, metadata }, of, ...rest }) => ({
     namespace: metadata.namespace,
     kind,
     name: metadata.name,
-    made: metadata.creationTimestamp,
+    creationTimestamp: metadata.creationTimestamp,
+    owner: of,
     ...rest,
   }));
   const text = (): string => leftoversText(found, cli.clock.now(), namespace) + (found.length === 0 ? '' : wayOut);
-  cli.print(format === 'json' ? `${JSON.stringify({ items }, undefined, 2)}\n` : text());
-  return 0;
+  cli.print(flags.output === 'json' ? toJson({ items }) : text());
+  return ExitCode.success;
 }
 
 /** Deletes what is still left after it was agreed to: a resource that was made meanwhile has taken its own back. */
 async function remove(
-  job: Leftovers,
+  job: CommandContext,
+  isConfirmed: boolean,
   owners: readonly string[],
   found: readonly Leftover[],
   all: readonly Leftover[],
 ): Promise<number> {
-  const { cli, client, isSure, namespace } = job;
+  const { cli, client, namespace } = job;
   const missing = owners.filter((owner) => !found.some(({ of }) => of === owner));
   if (owners.length === 0 || missing.length > 0) throw new Misuse(gapText(missing, all));
   const free = found.filter(({ usedBy }) => usedBy.length === 0);
   cli.print(leftoversText(found, cli.clock.now(), namespace));
-  if (free.length === 0) {
-    cli.complain('nothing was deleted: all of it is in use\n');
-    return 1;
-  }
+  if (free.length === 0)
+    throw new CommandError('No objects were deleted, because all are in use.', ExitCode.incomplete);
   cli.print(lossText(free));
-  if (!isSure && !(await cli.ask(plain(`delete ${free.length === 1 ? 'it' : `these ${free.length}`} for good?`)))) {
-    cli.complain('nothing was deleted; --yes says that it is to be done\n');
-    return 1;
-  }
+  await confirm(cli, isConfirmed, `Permanently delete ${plural(free.length, 'object')}?`);
   const still = new Set(
     (await read(job)).filter(({ usedBy }) => usedBy.length === 0).map(({ object }) => uidOf(object)),
   );
   const gone = free.filter(({ object }) => still.has(uidOf(object)));
   for (const { object } of gone) {
     await removeOne(client, object);
-    cli.print(plain(`${object.kind}/${object.metadata.name} is deleted\n`));
+    cli.print(plain(`${object.kind}/${object.metadata.name} deleted\n`));
   }
   const kept = found.length - gone.length;
-  if (kept > 0) cli.complain(`${kept} of them stayed: in use\n`);
-  return kept > 0 ? 1 : 0;
+  if (kept > 0) throw new CommandError(`Skipped ${plural(kept, 'object')} in use.`, ExitCode.incomplete);
+  return ExitCode.success;
 }
 
 async function removeOne(client: KubeClient, object: KubeObject): Promise<void> {
@@ -90,7 +113,7 @@ async function removeOne(client: KubeClient, object: KubeObject): Promise<void> 
 
 const dataTypes = [Builtin.Secret, Builtin.PersistentVolumeClaim];
 
-async function read({ client, cli, namespace }: Leftovers): Promise<Leftover[]> {
+async function read({ client, cli, namespace }: CommandContext): Promise<Leftover[]> {
   const entries = await readCloud(client, cli.kinds, namespace);
   const lists = await Promise.all(dataTypes.map((type) => listOurs(client, type, namespace, sizeOf)));
   const left = lists.flat().filter((object) => isLeft(object, entries));
@@ -144,7 +167,7 @@ interface Sized {
 /** `keystone/main` as `Keystone/main`. */
 function ownerIn(kinds: readonly Kind[], word: string): string {
   const [kind = '', name = ''] = word.split('/');
-  if (name === '') throw new Misuse(`say whose, as KIND/NAME, not '${word}'`);
+  if (name === '') throw new Misuse(`Specify the deleted resource as KIND/NAME instead of '${word}'.`);
   return `${kindNamed(kinds, kind).declaration.kind}/${name}`;
 }
 

@@ -14,23 +14,30 @@ export interface Leftover {
 
 /** What is left, whose it was, and who has it in use. */
 export function leftoversText(left: readonly Leftover[], now: number, namespace: string | undefined): string {
-  if (left.length === 0) return 'nothing is left of resources that are gone\n';
+  if (left.length === 0) return 'No retained objects found.\n';
   const rows = left
     .toSorted(byOwner)
     .map(({ object: { kind, metadata }, of, size, usedBy }) => [
       ...(namespace === undefined ? [metadata.namespace ?? ''] : []),
-      of ?? 'nobody knows whom',
+      of ?? '<unknown>',
       `${kind}/${metadata.name}`,
       size,
-      metadata.creationTimestamp === undefined ? '' : `${span(now - Date.parse(metadata.creationTimestamp))} ago`,
+      metadata.creationTimestamp === undefined ? '' : span(now - Date.parse(metadata.creationTimestamp)),
       usedBy.length > 2 ? `${usedBy.slice(0, 2).join(', ')} and ${usedBy.length - 2} more` : usedBy.join(', '),
     ]);
-  const head = [...(namespace === undefined ? ['NAMESPACE'] : []), 'WAS OF', 'LEFT', 'SIZE', 'MADE', 'IN USE BY'];
+  const head = [
+    ...(namespace === undefined ? ['NAMESPACE'] : []),
+    'FORMER OWNER',
+    'OBJECT',
+    'SIZE',
+    'AGE',
+    'IN USE BY',
+  ];
   return table([head, ...rows]);
 }
 
 export const wayOut =
-  'a resource of the same kind and name takes it back; to have it gone for good: kubectl openstack leftovers --delete KIND/NAME\n';
+  '\nA new resource with the same kind and name re-adopts these objects.\nTo delete them permanently, run: kubectl openstack retained --delete KIND/NAME\n';
 
 /** What nobody will ever have again. */
 export function lossText(free: readonly Leftover[]): string {
@@ -38,11 +45,11 @@ export function lossText(free: readonly Leftover[]): string {
     free.flatMap(({ object: { kind, metadata }, size }) => (kind === wanted ? [`${metadata.name} (${size})`] : []));
   const [claims, secrets] = [named('PersistentVolumeClaim'), named('Secret')];
   const lines = [
-    ...(claims.length === 0 ? [] : [`lost with the claims: all data on ${claims.join(', ')}`]),
+    ...(claims.length === 0 ? [] : [`Warning: This deletes all data on the volumes ${claims.join(', ')}.`]),
     ...(secrets.length === 0
       ? []
       : [
-          `lost with the Secrets: the passwords and keys in ${secrets.join(', ')}; what only they open stays closed, in a backup too`,
+          `Warning: This deletes the passwords and keys in ${secrets.join(', ')}. Data that they encrypt becomes unreadable, including in backups.`,
         ]),
   ];
   return plain(lines.map((line) => `${line}\n`).join(''));
@@ -51,9 +58,12 @@ export function lossText(free: readonly Leftover[]): string {
 /** Why nothing can be deleted as it was asked for. */
 export function gapText(missing: readonly string[], all: readonly Leftover[]): string {
   const owners = [...new Set(all.flatMap(({ of }) => of ?? []))].sort();
-  const rest = owners.length === 0 ? 'nothing is left of any' : `there is something left of ${owners.join(', ')}`;
-  if (missing.length === 0) return `say whose leftovers are to go, as KIND/NAME; ${rest}`;
-  return `nothing is left of ${missing.join(', ')}, or it is there and has it; ${rest}`;
+  const rest =
+    owners.length === 0
+      ? 'This namespace has no retained objects.'
+      : `Retained objects exist for: ${owners.join(', ')}.`;
+  if (missing.length === 0) return `--delete requires a deleted resource as KIND/NAME. ${rest}`;
+  return `${missing.join(', ')} still exists or has no retained objects. ${rest}`;
 }
 
 function byOwner(a: Leftover, b: Leftover): number {

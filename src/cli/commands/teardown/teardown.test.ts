@@ -56,10 +56,10 @@ function rowOf(resource: string) {
   return { policy, deleted, retained };
 }
 
-describe('kubectl openstack uninstall', () => {
+describe('kubectl openstack teardown', () => {
   it('says what goes and what stays of each, and does nothing before somebody says yes', async () => {
     await bringUp();
-    expect(await say('uninstall')).toBe(1);
+    expect(await say('teardown')).toBe(1);
     expect(asked).toEqual([mentioning(3)]);
     expect(err).toContain('--yes');
     expect(rowOf('Keystone/keystone')).toEqual({
@@ -84,7 +84,7 @@ describe('kubectl openstack uninstall', () => {
         if (resources.some((kind) => kind === object.kind)) deleted.push(object.kind);
     });
     says = true;
-    expect(await say('uninstall')).toBe(0);
+    expect(await say('teardown')).toBe(0);
     expect(deleted).toEqual(['Keystone', expect.any(String), expect.any(String)]);
     expect(out).toMatch(/^\d\d:\d\d:\d\d +MariaDB\/mariadb /m);
     expect(out).toMatch(/^ {2}Secret\/keystone-db-password .*Keystone\/keystone$/m);
@@ -92,13 +92,13 @@ describe('kubectl openstack uninstall', () => {
     expect(out).not.toContain('Secret/keystone-config');
     expect(out).toMatch(/\n {2}helm uninstall .*kubectl delete -k config\/\n {2}kubectl delete -k crds\/\n/);
     // Once more: there is nothing to be asked, and the same is said of what is left.
-    expect(await say('uninstall')).toBe(0);
+    expect(await say('teardown')).toBe(0);
     expect([asked, out]).toEqual([[], expect.stringContaining('Secret/keystone-db-password')]);
   });
 
   it('with Delete leaves nothing', async () => {
     await bringUp('Delete');
-    expect(await say('uninstall', '--yes')).toBe(0);
+    expect(await say('teardown', '--yes')).toBe(0);
     expect(asked).toEqual([]);
     expect(rowOf('Keystone/keystone')).toEqual({
       policy: 'Delete',
@@ -118,7 +118,7 @@ describe('kubectl openstack uninstall', () => {
       if (type === 'DELETED' && (object.metadata.name === 'second' || object.kind === 'OpenStackControlPlane'))
         if (kinds.some(({ declaration }) => declaration.kind === object.kind)) order.push(object.kind);
     });
-    expect(await say('uninstall', '-A', '-y')).toBe(0);
+    expect(await say('teardown', '-A', '-y')).toBe(0);
     expect(order).toEqual(['Keystone', 'OpenStackControlPlane']);
     expect(out).toMatch(/^default +OpenStackControlPlane\/cloud +Retain/m);
     expect(out).toMatch(/^default + {2}MariaDB\/cloud-mariadb +Retain/m);
@@ -131,7 +131,7 @@ describe('kubectl openstack uninstall', () => {
       { namespace, name: 'memcached' },
       { metadata: { finalizers: ['openstack.k8s.io/operator', 'example.com/backup'] } },
     );
-    expect(await say('uninstall', '--yes', '--timeout', '5m')).toBe(1);
+    expect(await say('teardown', '--yes', '--timeout', '5m')).toBe(1);
     expect(out).toMatch(/Memcached\/memcached.*example\.com\/backup/);
     expect(out).not.toContain('kubectl delete -k');
   });
@@ -140,7 +140,7 @@ describe('kubectl openstack uninstall', () => {
     await bringUp();
     const metadata = { finalizers: ['openstack.k8s.io/operator', 'example.com/backup'] };
     await cloud.admin.mergePatch(cloud.typeOf('Keystone'), { namespace, name: 'keystone' }, { metadata });
-    expect(await say('uninstall', '--yes', '--timeout', '1m')).toBe(1);
+    expect(await say('teardown', '--yes', '--timeout', '1m')).toBe(1);
     expect(out).not.toContain('✓ Keystone/keystone');
     expect(isReady(cloud.cr('Keystone', 'keystone'))).toBe(false);
   });
@@ -150,20 +150,20 @@ describe('kubectl openstack uninstall', () => {
     await cloud.apply('Memcached', 'memcached');
     expect(await cloud.clock.until(() => isReady(cloud.cr('Memcached', 'memcached')))).toBe(true);
     operator.kill();
-    expect(await say('uninstall', '--yes', '--timeout', '1m')).toBe(1);
+    expect(await say('teardown', '--yes', '--timeout', '1m')).toBe(1);
     expect(out).not.toContain('✓');
   });
 
   it('says that nobody lets go where there is no operator', async () => {
     await cloud.apply('Memcached', 'memcached', {}, { finalizers: ['openstack.k8s.io/operator'] });
-    expect(await say('uninstall', '--yes', '--timeout', '2m')).toBe(1);
+    expect(await say('teardown', '--yes', '--timeout', '2m')).toBe(1);
     expect(out).toMatch(/Memcached\/memcached.*kubectl get pods -n openstack-operator/);
   });
 
   it('does not tell how the CRDs go while a resource of another namespace is there, or may be', async () => {
     await bringUp();
     await cloud.admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'other' } });
-    expect(await say('uninstall', '-n', 'other')).toBe(0);
+    expect(await say('teardown', '-n', 'other')).toBe(0);
     expect(out).toMatch(
       mentions('MariaDB/default/mariadb', 'Memcached/default/memcached', 'Keystone/default/keystone'),
     );
@@ -173,13 +173,15 @@ describe('kubectl openstack uninstall', () => {
         ? Promise.reject(new ApiError('Forbidden', 'not of the whole cluster'))
         : cloud.admin.list(type, options);
     cli = { ...cli, connect: () => Promise.resolve({ client: { ...cloud.admin, list }, namespace: 'other' }) };
-    expect(await say('uninstall')).toBe(0);
+    expect(await say('teardown')).toBe(0);
     expect(out).not.toContain('MariaDB/');
     expect(out).not.toContain('kubectl delete -k');
   });
 
   it('is of a namespace, not of one resource', async () => {
-    expect(await say('uninstall', 'keystone/keystone')).toBe(3);
-    expect(err).toContain('kubectl delete keystone/keystone');
+    await cloud.apply('Keystone', 'keystone');
+    expect(await say('teardown', 'keystone/keystone', '--yes')).toBe(3);
+    expect(err).toContain('teardown --help');
+    expect(cloud.cr('Keystone', 'keystone')?.metadata.deletionTimestamp).toBeUndefined();
   });
 });

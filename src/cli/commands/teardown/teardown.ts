@@ -4,53 +4,56 @@ import { refOf } from '../../../kube/object.ts';
 import { plain } from '../../../kube/plain.ts';
 import { sleep } from '../../../kube/ports.ts';
 import { keyFor } from '../../../web/keys.ts';
-import type { Cli } from '../../cli.ts';
 import { readCloud, type Entry } from '../../cloud.ts';
 import { ownerlessIn } from '../../held.ts';
 import { firstToGo, groupsOf, type Group } from './order.ts';
-import { changesText } from '../../text.ts';
+import { allNamespacesOption, confirm, ExitCode, timeoutOption, yesOption } from '../../command.ts';
+import type { CommandContext, CommandDefinition } from '../../command.ts';
+import { changesText, plural } from '../../text.ts';
 import { heldText, leftText, planText, removalText } from './text.ts';
 
-export interface Uninstall {
-  readonly cli: Cli;
-  readonly client: KubeClient;
-  /** Undefined: all. */
-  readonly namespace: string | undefined;
-  /** A person has said that it is to be done. */
-  readonly isSure: boolean;
-  /** How long it waits for all to be gone. */
-  readonly limitMs: number;
+interface Flags {
+  readonly yes: boolean;
+  /** In milliseconds. */
+  readonly timeout: number;
 }
 
-/**
- * Says what goes and what stays, asks, and deletes what refers to others before those; then what is left, and how the
- * operator goes. Stopping it anywhere is safe: beginning again goes on from there. Resolves to the exit code.
- */
-export async function uninstall(job: Uninstall): Promise<number> {
+export const teardownCommand: CommandDefinition<Flags> = {
+  name: 'teardown',
+  summary: 'Delete all OpenStack resources in dependency order',
+  description:
+    'Show which data each resource deletes or retains, prompt for confirmation, and delete all custom resources in ' +
+    'dependency order. The operator and the CRDs are not deleted. You can interrupt the command and run it again. To delete a single resource, use kubectl delete.\n\n' +
+    'Requires permission to list and delete the custom resources.',
+  options: [allNamespacesOption, yesOption, timeoutOption],
+  examples: {
+    'Delete the resources of one namespace': 'teardown -n openstack',
+    'Prepare to uninstall the operator': 'teardown --all-namespaces',
+  },
+  run: tearDown,
+};
+
+async function tearDown(job: CommandContext, { yes, timeout }: Flags): Promise<number> {
   const { cli, client, namespace } = job;
   const entries = await readCloud(client, cli.kinds, namespace);
   if (entries.length > 0) {
     const ownerless = await ownerlessIn(client, namespace);
     cli.print(planText(groupsOf(entries), ownerless, namespace));
-    const isAgreed = job.isSure || (await cli.ask(`delete ${countOf(entries)}?`));
-    if (!isAgreed) {
-      cli.complain('nothing was deleted; --yes says that it is to be done\n');
-      return 1;
-    }
-    const left = await clear(job, entries);
+    await confirm(cli, yes, `Delete ${plural(entries.length, 'resource')}?`);
+    const left = await clear(job, entries, timeout);
     if (left.length > 0) {
       cli.print(left.map(heldText).join(''));
-      return left.some(({ summary }) => summary.stalled) ? 2 : 1;
+      return left.some(({ summary }) => summary.stalled) ? ExitCode.failing : ExitCode.incomplete;
     }
   }
   cli.print(leftText(await ownerlessIn(client, namespace), namespace));
   cli.print(removalText(await others(job)));
-  return 0;
+  return ExitCode.success;
 }
 
 /** Deletes, and tells of each change until all are gone or it has taken too long; resolves to those that are still there. */
-async function clear(job: Uninstall, first: readonly Entry[]): Promise<readonly Entry[]> {
-  const { cli, client, namespace, limitMs } = job;
+async function clear(job: CommandContext, first: readonly Entry[], limitMs: number): Promise<readonly Entry[]> {
+  const { cli, client, namespace } = job;
   const wanted = new Set(groupsOf(first).map(({ root }) => root.cr.metadata.uid));
   const end = cli.clock.monotonic() + limitMs;
   let before = first;
@@ -85,7 +88,7 @@ async function remove(client: KubeClient, { kind, cr }: Entry): Promise<void> {
 }
 
 /** Resources anywhere on the cluster, as `namespace Kind/name`; undefined where they may not be listed. */
-async function others({ client, cli }: Uninstall): Promise<readonly string[] | undefined> {
+async function others({ client, cli }: CommandContext): Promise<readonly string[] | undefined> {
   try {
     const all = await readCloud(client, cli.kinds, undefined);
     return all.map(({ summary }) => plain(keyFor(summary)));
@@ -93,8 +96,4 @@ async function others({ client, cli }: Uninstall): Promise<readonly string[] | u
     if (isApiError(error, 'Forbidden')) return undefined;
     throw error;
   }
-}
-
-function countOf(entries: readonly Entry[]): string {
-  return entries.length === 1 ? 'this one resource' : `these ${entries.length} resources`;
 }

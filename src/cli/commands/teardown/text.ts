@@ -9,8 +9,6 @@ import { ownerOf } from '../../held.ts';
 import type { Group } from './order.ts';
 import { table } from '../../text.ts';
 
-const manifests = 'in the folder of the version that you installed';
-
 /** What goes and what stays of each, by its policy. */
 export function planText(
   groups: readonly Group[],
@@ -26,14 +24,16 @@ export function planText(
         `${index === 0 ? '' : '  '}${kind}/${name}`,
         policyOf(entry),
         ...(policyOf(entry) === 'Delete'
-          ? [['all of it, and what it has made at others', ...own].join(', '), 'nothing']
-          : ['Pods, Services, Jobs', own.length === 0 ? 'what it has made at others' : own.join(', ')]),
+          ? [['workloads, any databases and catalog entries', ...own].join(', '), 'none']
+          : ['workloads', own.length === 0 ? 'any databases and catalog entries' : own.join(', ')]),
       ];
     }),
   );
-  const head = [...(namespace === undefined ? ['NAMESPACE'] : []), 'RESOURCE', 'POLICY', 'GOES', 'STAYS'];
+  const head = [...(namespace === undefined ? ['NAMESPACE'] : []), 'RESOURCE', 'POLICY', 'DELETED', 'RETAINED'];
   const blind =
-    ownerless === undefined ? 'Secrets and claims may not be listed with your rights: they are not named here\n' : '';
+    ownerless === undefined
+      ? 'This table omits Secrets and PersistentVolumeClaims, because you do not have permission to list them.\n'
+      : '';
   return `${table([head, ...rows])}${lossText(groups.flatMap(({ members }) => members))}${blind}`;
 }
 
@@ -49,7 +49,7 @@ function lossText(entries: readonly Entry[]): string {
         usesOf(entry).some((used) => used.kind === 'MariaDB' && used.name === name),
     );
     const names = users.map(({ summary }) => `${summary.kind}/${summary.name}`).join(', ');
-    const said = `the databases of ${names} go with MariaDB/${name} in ${namespace}, whose deletionPolicy is Delete\n`;
+    const said = `Warning: MariaDB/${name} in namespace ${namespace} has deletionPolicy: Delete, so the databases of ${names} are also deleted.\n`;
     return users.length === 0 ? [] : [plain(said)];
   });
   return lines.join('');
@@ -62,43 +62,44 @@ export function heldText({ summary, cr }: Entry): string {
   const isSeen = summary.state.startsWith('Deleting');
   const why =
     deletionTimestamp === undefined
-      ? 'waits for those that refer to it'
+      ? 'The resources that depend on it must be deleted first.'
       : strangers.length > 0 && !finalizers.includes(FINALIZER)
-        ? `is held by the finalizer ${strangers.join(', ')}, which is not the operator's`
+        ? `The finalizer ${strangers.join(', ')} of another controller blocks its deletion.`
         : isSeen
           ? messageOf(summary)
-          : 'the operator has not seen that it is being deleted: does it run? kubectl get pods -n openstack-operator';
-  return plain(`${glyphs[summary.health]} ${summary.kind}/${summary.name} is still there: ${why}\n`);
+          : 'The operator has not observed the deletion. Check that it is running: kubectl get pods -n openstack-operator';
+  return plain(`${glyphs[summary.health]} ${summary.kind}/${summary.name} still exists. ${why}\n`);
 }
 
 /** What no resource has any more. */
 export function leftText(left: readonly KubeObject[] | undefined, namespace: string | undefined): string {
-  if (left === undefined) return 'whether Secrets and claims are left cannot be told with your rights\n';
-  if (left.length === 0) return 'nothing is left of what the operator made\n';
+  if (left === undefined)
+    return 'Could not check for retained Secrets and PersistentVolumeClaims: permission denied.\n';
+  if (left.length === 0) return 'No operator-managed objects remain.\n';
   const rows = left.map((object) => [
     ...(namespace === undefined ? [object.metadata.namespace ?? ''] : []),
     `  ${named(object)}`,
-    `of ${ownerOf(object) ?? 'nobody knows whom'}`,
+    `from ${ownerOf(object) ?? 'an unknown resource'}`,
   ]);
   const where = namespace === undefined ? '-n NAMESPACE' : `-n ${namespace}`;
   const kinds = [...new Set(left.map(({ kind }) => kind.toLowerCase()))].join(',');
-  return `left, and taken back by a resource of the same kind and name:\n${table(rows)}to have it gone for good, with all the data in it: kubectl delete ${where} ${kinds} -l ${Label.managedBy}=${MANAGED_BY}\nof one resource, and only what nobody uses: kubectl openstack leftovers ${where} --delete KIND/NAME\n`;
+  return `These objects were retained. A new resource with the same kind and name re-adopts them.\n${table(rows)}To permanently delete all of them and their data, run: kubectl delete ${where} ${kinds} -l ${Label.managedBy}=${MANAGED_BY}\nTo delete only the unused objects of one resource, run: kubectl openstack retained ${where} --delete KIND/NAME\n`;
 }
 
 /** How the operator goes, and when its definitions may. */
 export function removalText(others: readonly string[] | undefined): string {
   if (others === undefined)
-    return 'the operator and its CRDs may go when no namespace has a resource of theirs: that cannot be told with your rights\n';
+    return 'Before you uninstall the operator and its CRDs, make sure that no other namespace uses them. You do not have permission to check this.\n';
   if (others.length > 0) {
     const some = others.slice(0, 5).join(', ');
     const more = others.length > 5 ? `, and ${others.length - 5} more` : '';
-    return `the operator and its CRDs have to stay: there is ${some}${more}\n`;
+    return `Do not uninstall the operator or its CRDs. These resources still use them: ${some}${more}.\n`;
   }
   return (
-    `the operator may go, and then its CRDs; ${manifests}:\n` +
+    'You can now uninstall the operator and its CRDs. In a checkout of the installed version, run:\n' +
     '  helm uninstall openstack-operator -n openstack-operator    # without Helm: kubectl delete -k config/\n' +
     '  kubectl delete -k crds/\n' +
-    'with Namespace/openstack-operator goes the key by which it knows what it made: keep it as long as anything is left\n'
+    'Keep Namespace/openstack-operator while retained objects exist. It contains the key that the operator needs to re-adopt them.\n'
   );
 }
 

@@ -1,6 +1,6 @@
 /**
  * What `verify` runs beside the cloud, in Python, as one of its users would: a line for each step, `{step, ok, seconds,
- * said}`. It takes away what it has made however it ends, and what an earlier run had no time to.
+ * message}`. It takes away what it has made however it ends, and what an earlier run had no time to.
  */
 export const verifyProgram = `import hashlib, json, os, re, signal, sys, time
 import openstack
@@ -29,7 +29,7 @@ def leave():
     global ended
     if ended and not under_way:
         ended = False
-        sys.exit('it was ended')
+        sys.exit('The test was terminated.')
 
 
 def request(*arguments, **named):
@@ -58,7 +58,7 @@ def reached(service):
     """Where the catalog has it, and how it answers there."""
     url = cloud.session.get_endpoint(service_type=service, interface='internal')
     try:
-        return f'{url} answers {cloud.session.get(url, authenticated=False, raise_exc=False).status_code}'
+        return f'{url} returns HTTP {cloud.session.get(url, authenticated=False, raise_exc=False).status_code}'
     except Exception as error:
         return told(error)
 
@@ -77,7 +77,7 @@ def step(what, do, service=None, needs=()):
 
 
 def tell(what, ok, began, said):
-    print(json.dumps({'step': what, 'ok': ok, 'seconds': round(time.monotonic() - began, 1), 'said': said}), flush=True)
+    print(json.dumps({'step': what, 'ok': ok, 'seconds': round(time.monotonic() - began, 1), 'message': said}), flush=True)
 
 
 def types():
@@ -90,12 +90,12 @@ def token():
     except Exception as error:
         if '401' not in str(error):
             raise
-        raise Exception(f'Keystone does not take the password in {wanted["password"]} (HTTP 401)')
+        raise Exception(f'Keystone rejected the password in {wanted["password"]} (HTTP 401)')
     there = types()
     lacks = [each for each in wanted['services'] if each not in there]
     if lacks:
-        raise Exception(f'the catalog has no {", ".join(lacks)}')
-    return f'the catalog has {", ".join(sorted(there))}'
+        raise Exception(f'The catalog has no entry for {", ".join(lacks)}')
+    return f'Catalog entries: {", ".join(sorted(there))}'
 
 
 def image():
@@ -103,23 +103,23 @@ def image():
     made['its image'] = cloud.image.create_image(name, data=data, disk_format='raw', container_format='bare', allow_duplicates=True)
     back = cloud.image.download_image(made['its image']).content
     if hashlib.sha256(back).digest() != hashlib.sha256(data).digest():
-        raise Exception(f'{len(data)} bytes were sent, and {len(back)} others came back')
-    return '1 MiB up, and the same down'
+        raise Exception(f'The downloaded image ({len(back)} bytes) differs from the uploaded image ({len(data)} bytes)')
+    return 'Uploaded and downloaded a 1 MiB image'
 
 
 def network():
     network = cloud.network.create_network(name=name)
     cloud.network.create_subnet(name=name, network_id=network.id, ip_version=4, cidr='192.0.2.0/24')
     made['its port'] = cloud.network.create_port(name=name, network_id=network.id)
-    return f'a port with {made["its port"].fixed_ips[0]["ip_address"]}'
+    return f'Created a port with the address {made["its port"].fixed_ips[0]["ip_address"]}'
 
 
 def silent():
     """Which programs that a server needs Nova has not heard of for a minute."""
     up = {each.binary for each in cloud.compute.services() if each.state == 'up'}
     lost = [each for each in ('nova-scheduler', 'nova-conductor', 'nova-compute') if each not in up]
-    way = ', which speaks through nova-conductor and RabbitMQ' if 'nova-compute' in lost else ''
-    return f'no word for a minute from {", ".join(lost)}{way}' if lost else ''
+    way = ' (nova-compute reports through RabbitMQ and nova-conductor)' if 'nova-compute' in lost else ''
+    return f'no heartbeat in the last minute from {", ".join(lost)}{way}' if lost else ''
 
 
 def server():
@@ -131,21 +131,21 @@ def server():
     while server.status != 'ACTIVE':
         waited = time.monotonic() - began
         if server.status == 'ERROR':
-            said = (server.fault or {}).get('message') or 'Nova says ERROR, and not why'
+            said = (server.fault or {}).get('message') or 'Nova reports ERROR without a fault message'
             raise Exception(f'{said} ({silent() or reached("placement")})')
         # One that has only just begun is not heard of yet.
         lost = silent() if waited > 20 else ''
         if lost or waited > 240:
-            raise Exception(f'it is still {server.status} after {waited:.0f} s{lost and ": "}{lost}')
+            raise Exception(f'The instance is still in status {server.status} after {waited:.0f} s{lost and ": "}{lost}')
         time.sleep(1)
         server = cloud.compute.get_server(server.id)
-    return f'ACTIVE on {server.hypervisor_hostname or server.compute_host}'
+    return f'The instance is ACTIVE on {server.hypervisor_hostname or server.compute_host}'
 
 
 def volume():
     volume = cloud.block_storage.create_volume(name=name, size=1)
     cloud.block_storage.wait_for_status(volume, 'available', ['error'], wait=120)
-    return '1 GiB, available'
+    return 'Created a 1 GiB volume'
 
 
 def ours(each):
@@ -184,7 +184,7 @@ def clean():
             left.setdefault(service, told(error, service))
     if left:
         raise Exception('; '.join(f'{service}: {why}' for service, why in left.items()))
-    return f'{count} things taken away'
+    return f'Deleted {count} test resources'
 
 
 signal.signal(signal.SIGTERM, stop)

@@ -6,7 +6,8 @@ import { Builtin } from '../../../kube/object.ts';
 import { defaultSettings } from '../../../machines/engine/settings.ts';
 import { run } from '../../run.ts';
 
-const line = (step: string, ok: boolean, said: string): string => JSON.stringify({ step, ok, seconds: 1.5, said });
+const line = (step: string, ok: boolean, message: string): string =>
+  JSON.stringify({ step, ok, seconds: 1.5, message });
 
 it('tells each step as it is done, and what stands behind one that fails', async () => {
   const cloud = await testCloud();
@@ -40,7 +41,7 @@ it('tells each step as it is done, and what stands behind one that fails', async
   // The output ends with that of `why`, which counts the resources.
   expect(ill.said.trimEnd().split('\n').at(-1)).toMatch(mentions(3));
 
-  expect((await verified()).said).toMatch(/a library has a word to say.*kubectl logs/);
+  expect((await verified()).said).toMatch(/a library has a word to say\n.*kubectl logs/);
 
   cloud.world.faults.begin('quota-exceeded');
   expect((await verified()).said).toContain('exceeded quota');

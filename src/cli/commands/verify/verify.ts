@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { V1PodSpec } from '@kubernetes/client-node';
+import { Argument } from 'commander';
 import type { KubeClient } from '../../../kube/client.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { plain } from '../../../kube/plain.ts';
@@ -8,18 +9,43 @@ import { adminPasswordIn } from '../../../machines/parts/openstack/identity.ts';
 import type { Secured } from '../../../machines/parts/spec.ts';
 import { troubleIn } from '../../../machines/parts/pods/pods.ts';
 import { bin } from '../../../machines/parts/pods/program.ts';
-import { Misuse } from '../../../misuse.ts';
 import { eventsAbout } from '../../../runtime/loop/events.ts';
-import { pick, type CloudVerb, type Entry } from '../../cloud.ts';
+import { pickBehind, type Entry } from '../../cloud.ts';
+import {
+  ExitCode,
+  outputOption,
+  timeoutOption,
+  toJson,
+  type CommandContext,
+  type CommandDefinition,
+} from '../../command.ts';
+import { loadResources } from '../../resources.ts';
 import { adminPod } from './admin-pod.ts';
 import { verifyProgram } from './program.ts';
 
-interface Verify extends CloudVerb {
-  /** By which kubectl finds the same cluster. */
-  readonly where: readonly string[];
-  readonly format: string;
-  readonly limitMs: number;
+interface Flags {
+  readonly output: 'text' | 'json';
+  /** In milliseconds. */
+  readonly timeout: number;
 }
+
+export const verifyCommand: CommandDefinition<Flags> = {
+  name: 'verify',
+  summary: 'Run an end-to-end smoke test of the cloud',
+  description:
+    'Run a Job that authenticates as the admin user, uploads an image, creates a network and boots an instance. The ' +
+    'Job then deletes everything that it created, even if you interrupt this command.\n\n' +
+    'Requires permission to list the custom resources, to get Deployments, to create and list Jobs and to read Pods and their logs.',
+  arguments: [new Argument('[resource...]', 'Control plane or Keystone. Optional if the namespace has only one.')],
+  options: [outputOption('text', 'json'), timeoutOption],
+  examples: { 'Test the cloud after an upgrade': 'verify -n openstack' },
+  async run(context, flags) {
+    const exitCode = await verify(context, flags);
+    if (exitCode !== ExitCode.success && flags.output === 'text')
+      context.cli.print(await context.capture('why', '-n', context.namespace ?? ''));
+    return exitCode;
+  },
+};
 
 const program = 'openstack-verify';
 
@@ -28,7 +54,7 @@ interface Step {
   readonly step: string;
   readonly ok: boolean;
   readonly seconds: number;
-  readonly said: string;
+  readonly message: string;
 }
 
 /** Whose log tells more of a step. */
@@ -48,13 +74,10 @@ const services: Readonly<Record<string, string>> = {
   Nova: 'compute',
 };
 
-/**
- * Uses a cloud as a user would, from inside the cluster: token, image, network, server, volume; and takes it all away. The
- * Job does so by itself, whatever becomes of this program. Resolves to the exit code.
- */
-export async function verify({ cli, client, all, words, where, format, limitMs }: Verify): Promise<number> {
-  const keystone = pick(cli.kinds, all, words.length === 0 ? ['keystone'] : words);
-  if (keystone.summary.kind !== 'Keystone') throw new Misuse('verify wants a cloud by its Keystone: keystone/NAME');
+async function verify(context: CommandContext, { output: format, timeout: limitMs }: Flags): Promise<number> {
+  const { cli, client, kubectlFlags } = context;
+  const { all } = await loadResources(context, format);
+  const keystone = pickBehind(context, all, 'Keystone');
   const { namespace, name: cloud } = keystone.summary;
   const api = await client.get(Builtin.Deployment, { namespace, name: `${cloud}-api` });
   const { items } = await client.list(Builtin.Job, { namespace, labelSelector: `app.kubernetes.io/name=${program}` });
@@ -63,7 +86,7 @@ export async function verify({ cli, client, all, words, where, format, limitMs }
   const { name } = job.metadata;
   if (format === 'text')
     cli.print(
-      `as the user admin of Keystone/${cloud}, by Job/${name} in ${namespace}: makes an image, a network, a flavor and a server, and takes them away\n`,
+      `Running Job/${name} in namespace ${namespace} as the admin user of Keystone/${cloud}. It creates and then deletes an image, a network, a flavor and an instance.\n`,
     );
   await client.create(Builtin.Job, job);
   const steps: Step[] = [];
@@ -72,7 +95,7 @@ export async function verify({ cli, client, all, words, where, format, limitMs }
   const start = cli.clock.monotonic();
   for (const end = start + limitMs; ;) {
     const live = await client.get(Builtin.Job, { namespace, name });
-    log = await cli.answerOf([...where, 'logs', '-n', namespace, `job/${name}`]);
+    log = await cli.answerOf([...kubectlFlags, 'logs', '-n', namespace, `job/${name}`]);
     for (const step of stepsIn(log).slice(steps.length)) {
       steps.push(step);
       if (format === 'text') cli.print(lineOf(step));
@@ -80,24 +103,28 @@ export async function verify({ cli, client, all, words, where, format, limitMs }
     if (!isRunning(live)) break;
     if (steps.length === 0 && held === undefined && cli.clock.monotonic() > start + patienceMs) {
       held = await whyHeld(client, live);
-      if (held !== undefined) cli.complain(`it cannot begin yet: ${plain(held)}\n`);
+      if (held !== undefined) cli.complain(`The Job cannot start yet: ${plain(held)}\n`);
     }
     if (cli.clock.monotonic() > end) {
-      cli.complain(`Job/${name} has not ended in time: kubectl describe -n ${namespace} job/${name}\n`);
-      return 1;
+      cli.complain(`Error: Job/${name} timed out. To inspect it, run: kubectl describe -n ${namespace} job/${name}\n`);
+      return ExitCode.incomplete;
     }
     await sleep(cli.clock, 1000);
   }
-  if (format === 'json') cli.print(`${JSON.stringify({ items: steps }, undefined, 2)}\n`);
+  if (format === 'json') cli.print(toJson({ items: steps }));
   const isWell = steps.length > 0 && steps.every(({ ok }) => ok);
   if (steps.length === 0) {
     const last = log.trim().split('\n').at(-1) ?? '';
-    cli.complain(`it did no step: ${plain(last) || 'its log is empty'} (kubectl logs -n ${namespace} job/${name})\n`);
+    cli.complain(
+      `Error: The Job reported no results. Last log line: ${plain(last) || '<none>'}\nTo read its log, run: kubectl logs -n ${namespace} job/${name}\n`,
+    );
   }
   const service = asked[steps.find(({ ok }) => !ok)?.step ?? ''];
   if (service !== undefined)
-    cli.complain(`its log: kubectl logs -n ${namespace} -l app.kubernetes.io/name=${service} --prefix --tail=50\n`);
-  return isWell ? 0 : 1;
+    cli.complain(
+      `To read the log of the failed service, run: kubectl logs -n ${namespace} -l app.kubernetes.io/name=${service} --prefix --tail=50\n`,
+    );
+  return isWell ? ExitCode.success : ExitCode.incomplete;
 }
 
 /** After so long its Pod has mostly begun. */
@@ -120,8 +147,8 @@ function isRunning(job: KubeObject): boolean {
   return succeeded + failed === 0;
 }
 
-function lineOf({ step, ok, seconds, said }: Step): string {
-  return `${step.padEnd(8)} ${ok ? 'ok    ' : 'FAILED'} ${seconds.toFixed(1).padStart(6)} s  ${plain(said)}\n`;
+function lineOf({ step, ok, seconds, message }: Step): string {
+  return `${step.padEnd(8)} ${ok ? 'ok    ' : 'FAILED'} ${seconds.toFixed(1).padStart(6)} s  ${plain(message)}\n`;
 }
 
 function stepsIn(text: string): Step[] {

@@ -1,0 +1,82 @@
+/** The building blocks of a command. Each file in `commands/` exports one definition, and `run.ts` registers them. */
+import { InvalidArgumentError, Option, type Argument } from 'commander';
+import type { KubeClient } from '../kube/client.ts';
+import type { Cli } from './cli.ts';
+
+export const ExitCode = {
+  success: 0,
+  /** A resource is not Ready yet, or the command did not complete. */
+  incomplete: 1,
+  /** A resource is failing or requires user action. */
+  failing: 2,
+  /** The arguments are invalid, or a request to the cluster failed. */
+  error: 3,
+} as const;
+
+/** Ends a command. `run` prints the message with the prefix `Error:` and returns the exit code. */
+export class CommandError extends Error {
+  readonly exitCode: number;
+
+  constructor(message: string, exitCode: number = ExitCode.error) {
+    super(message);
+    this.exitCode = exitCode;
+  }
+}
+
+export interface CommandContext {
+  readonly cli: Cli;
+  readonly client: KubeClient;
+  /** Undefined with `--all-namespaces`. */
+  readonly namespace: string | undefined;
+  /** Positional arguments. */
+  readonly args: readonly string[];
+  /** The flags that select the same cluster in a call to kubectl. */
+  readonly kubectlFlags: readonly string[];
+  /** Runs another command against the same cluster and returns its standard output and standard error. */
+  readonly capture: (...args: readonly string[]) => Promise<string>;
+}
+
+/** A command that connects to a cluster. `Flags` has one camel-case property for each entry of `options`. */
+export interface CommandDefinition<Flags = never> {
+  readonly name: string;
+  /** One line that starts with an imperative verb. */
+  readonly summary: string;
+  readonly description: string;
+  readonly arguments?: readonly Argument[];
+  readonly options?: readonly Option[];
+  /** Maps a description to the arguments that follow `kubectl openstack`. */
+  readonly examples: Readonly<Record<string, string>>;
+  /** Resolves to the exit code. */
+  readonly run: (context: CommandContext, flags: Flags) => Promise<number>;
+}
+
+export const allNamespacesOption = new Option('-A, --all-namespaces', 'Include the resources of all namespaces');
+
+export const yesOption = new Option('-y, --yes', 'Do not prompt for confirmation').default(false, 'prompt');
+
+/** The value is in milliseconds. */
+export const timeoutOption = new Option('--timeout <duration>', 'Maximum time to wait, such as 90s or 30m')
+  .argParser(parseDuration)
+  .default(15 * 60_000, '15m');
+
+/** Returns the `--output` option. The first format is the default. */
+export function outputOption(...formats: readonly string[]): Option {
+  return new Option('-o, --output <format>', 'Output format').choices(formats).default(formats[0]);
+}
+
+/** Converts a duration such as `30m` to milliseconds. Throws `InvalidArgumentError` for any other text. */
+export function parseDuration(text: string): number {
+  const [, count, unit = ''] = /^(\d{1,6})([smhd])$/.exec(text) ?? [];
+  if (count === undefined) throw new InvalidArgumentError('Specify a duration such as 90s, 30m, 1h or 2d.');
+  return Number(count) * ({ s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }[unit] ?? 0);
+}
+
+export function toJson(value: unknown): string {
+  return `${JSON.stringify(value, undefined, 2)}\n`;
+}
+
+/** Prompts unless `--yes` is set. Throws `CommandError` if the user declines or the input is not a terminal. */
+export async function confirm(cli: Cli, isConfirmed: boolean, question: string): Promise<void> {
+  if (isConfirmed || (await cli.ask(question))) return;
+  throw new CommandError('Canceled without making changes. To skip the prompt, use --yes.', ExitCode.incomplete);
+}

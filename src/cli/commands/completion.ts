@@ -1,0 +1,92 @@
+/**
+ * Shell completion. kubectl completes the arguments of a plugin by running `kubectl_complete-openstack` with the words typed so
+ * far, so one script serves every shell. Source: https://github.com/kubernetes/sample-cli-plugin#shell-completion
+ */
+import type { Command, Option } from 'commander';
+import { isApiError } from '../../kube/errors.ts';
+import { Builtin } from '../../kube/object.ts';
+import { rotatesOf } from '../../machines/engine/asked.ts';
+import type { Cli } from '../cli.ts';
+import { readCloud } from '../cloud.ts';
+
+const script = '#!/bin/sh\nexec kubectl openstack __complete -- "$@"\n';
+
+/** Cobra's directives: the default behavior, which completes file names, and no file name completion. */
+const directive = { files: ':0', noFiles: ':4' };
+
+const installation = `
+Examples:
+  # Enable completion. ~/.local/bin must be on your PATH.
+  kubectl openstack completion > ~/.local/bin/kubectl_complete-openstack
+  chmod +x ~/.local/bin/kubectl_complete-openstack`;
+
+export function addCompletionCommands(program: Command, cli: Cli): void {
+  program
+    .command('completion')
+    .summary('Print the shell completion script')
+    .description(
+      "Print the script that kubectl runs to complete the arguments of this plugin. It works in every shell in which you have enabled kubectl's own completion.",
+    )
+    .addHelpText('after', installation)
+    .action(() => cli.print(script));
+  program.command('__complete [words...]', { hidden: true }).action(async (words: readonly string[]) => {
+    const [previous, current = ''] = [words.slice(0, -1), words.at(-1)];
+    const candidates = await findCandidates(program, cli, previous, current);
+    const matches = candidates.filter((candidate) => candidate.startsWith(current));
+    const last = previous.at(-1) === '--kubeconfig' ? directive.files : directive.noFiles;
+    cli.print([...matches, last, ''].join('\n'));
+  });
+}
+
+/** Returns the possible values of the current word. A tab separates a value from its description. */
+async function findCandidates(
+  program: Command,
+  cli: Cli,
+  words: readonly string[],
+  current: string,
+): Promise<string[]> {
+  const commands = program.createHelp().visibleCommands(program);
+  const options = [program, ...commands].flatMap((each) => each.options);
+  const expectsValue = (word: string | undefined): boolean => findOption(options, word)?.required === true;
+  const [name, ...args] = words.filter((word, index) => !word.startsWith('-') && !expectsValue(words[index - 1]));
+  const command = commands.find((each) => each.name() === name);
+  const available = [...program.options, ...(command?.options ?? [])];
+  const option = findOption(available, words.at(-1));
+  if (option?.long === '--namespace') return listFromCluster(cli, words, 'namespaces');
+  if (option?.required === true) return option.argChoices ?? [];
+  if (current.startsWith('-')) return available.map(({ long, description }) => `${long}\t${description}`);
+  if (command === undefined) return commands.map((each) => `${each.name()}\t${each.summary()}`);
+  const argument = command.registeredArguments[args.length]?.name();
+  if (argument === 'resource') return listFromCluster(cli, words, 'resources');
+  if (argument !== 'credential') return [];
+  const kind = cli.kinds.find(({ type }) => args[0]?.toLowerCase().startsWith(`${type.kind.toLowerCase()}/`));
+  return kind === undefined ? [] : [...rotatesOf(kind)];
+}
+
+function findOption(options: readonly Option[], word: string | undefined): Option | undefined {
+  return word === undefined ? undefined : options.find(({ long, short }) => word === long || word === short);
+}
+
+/** Returns an empty list if the request fails, because an error message would corrupt the command line. */
+async function listFromCluster(
+  cli: Cli,
+  words: readonly string[],
+  what: 'namespaces' | 'resources',
+): Promise<string[]> {
+  const valueOf = (...flags: readonly string[]): string | undefined =>
+    words.find((_, index) => flags.includes(words[index - 1] ?? ''));
+  const [kubeconfig, context] = [valueOf('--kubeconfig'), valueOf('--context')];
+  const { client, namespace } = await cli.connect({
+    ...(kubeconfig === undefined ? {} : { kubeconfig }),
+    ...(context === undefined ? {} : { context }),
+  });
+  try {
+    if (what === 'namespaces')
+      return (await client.list(Builtin.Namespace, {})).items.map(({ metadata }) => metadata.name);
+    const entries = await readCloud(client, cli.kinds, valueOf('-n', '--namespace') ?? namespace);
+    return entries.map(({ summary }) => `${summary.kind.toLowerCase()}/${summary.name}`);
+  } catch (error) {
+    if (isApiError(error)) return [];
+    throw error;
+  }
+}

@@ -1,0 +1,29 @@
+import { mermaidOf } from '../../web/diagram/mermaid.ts';
+import { renderSvg } from '../../web/diagram/svg.ts';
+import { historyOf, liveOverlay } from '../../web/overlay.ts';
+import { CommandError, ExitCode, outputOption, toJson, type CommandDefinition } from '../command.ts';
+import { loadResource, resourceArgument } from '../resources.ts';
+
+export const graphCommand: CommandDefinition<{ output: 'mermaid' | 'svg' | 'json' }> = {
+  name: 'graph',
+  summary: 'Export the state machine diagram of a resource',
+  description:
+    'Print the state machine diagram of a resource, with its current state highlighted.\n\n' +
+    'Requires permission to list the custom resources.',
+  arguments: [resourceArgument],
+  options: [outputOption('mermaid', 'svg', 'json')],
+  examples: { 'Save the diagram as an image': 'graph -n openstack nova/cloud-nova -o svg > nova.svg' },
+  async run(context, { output }) {
+    const { summary, cr } = (await loadResource(context, 'file')).entry;
+    const geometry = context.cli.diagrams.get(summary.kind);
+    if (geometry === undefined) throw new CommandError(`This plugin has no diagram for the kind ${summary.kind}.`);
+    const overlay = { ...liveOverlay(geometry, summary, [], historyOf(cr)), isAlone: true };
+    const renderers = {
+      mermaid: () => mermaidOf(geometry, [summary.state]),
+      svg: () => renderSvg(geometry, overlay),
+      json: () => toJson({ ...geometry, overlay }),
+    };
+    context.cli.print(renderers[output]());
+    return ExitCode.success;
+  },
+};

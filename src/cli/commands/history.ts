@@ -1,0 +1,38 @@
+import { Option } from 'commander';
+import { happeningsOf, type Happening } from '../../web/past/happenings.ts';
+import type { Entry } from '../cloud.ts';
+import { allNamespacesOption, ExitCode, outputOption, parseDuration, toJson } from '../command.ts';
+import type { CommandDefinition } from '../command.ts';
+import { loadResources, optionalResourceArgument, selectResources } from '../resources.ts';
+import { historyText } from '../text.ts';
+
+export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'; since?: number }> = {
+  name: 'history',
+  summary: 'List recent state transitions and outages',
+  description:
+    'List the state transitions and outages that are recorded in the status of each resource, oldest first. Long ' +
+    'messages are truncated unless you use -o wide.\n\nRequires permission to list the custom resources.',
+  arguments: [optionalResourceArgument],
+  options: [
+    allNamespacesOption,
+    outputOption('text', 'wide', 'json'),
+    new Option('--since <duration>', 'List only entries newer than a duration, such as 30m or 2d').argParser(
+      parseDuration,
+    ),
+  ],
+  examples: { 'Show what happened overnight': 'history -n openstack --since 12h' },
+  async run(context, { output, since = Infinity }) {
+    const { cli, namespace } = context;
+    const { all } = await loadResources(context, output);
+    const start = cli.clock.now() - since;
+    const isRecent = ({ at, outage }: Happening): boolean =>
+      outage === undefined ? Date.parse(at) >= start : outage.until === undefined || Date.parse(outage.until) >= start;
+    const withKinds = (entries: readonly Entry[]) => entries.map(({ summary, cr }) => ({ kind: summary.kind, cr }));
+    const items = happeningsOf(withKinds(selectResources(context, all)), withKinds(all))
+      .filter(isRecent)
+      .reverse();
+    const layout = { withNamespace: namespace === undefined, isWide: output === 'wide' };
+    cli.print(output === 'json' ? toJson({ items }) : historyText(items, cli.clock.now(), layout));
+    return ExitCode.success;
+  },
+};

@@ -1,0 +1,19 @@
+import { Annotation } from '../../machines/engine/annotations.ts';
+import { ExitCode, type CommandDefinition } from '../command.ts';
+import { annotate, displayName, loadResource, resourceArgument } from '../resources.ts';
+
+export const resumeCommand: CommandDefinition = {
+  name: 'resume',
+  summary: 'Resume reconciliation of a paused resource',
+  description:
+    'Resume reconciliation of a paused resource. The operator reverts manual changes to its objects.' +
+    '\n\nRequires permission to list and patch the custom resources.',
+  arguments: [resourceArgument],
+  examples: { 'Resume Nova': 'resume -n openstack nova/cloud-nova' },
+  async run(context) {
+    const { entry } = await loadResource(context, 'text');
+    await annotate(context, entry, { [Annotation.paused]: null });
+    context.cli.print(`${displayName(entry)} resumed.\n`);
+    return ExitCode.success;
+  },
+};

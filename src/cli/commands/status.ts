@@ -1,0 +1,57 @@
+import { Option } from 'commander';
+import { sleep } from '../../kube/ports.ts';
+import { Misuse } from '../../misuse.ts';
+import { lacksIn } from '../answers.ts';
+import type { Entry } from '../cloud.ts';
+import { allNamespacesOption, ExitCode, outputOption, toJson } from '../command.ts';
+import type { CommandContext, CommandDefinition } from '../command.ts';
+import { exitCodeFor, loadResources, optionalResourceArgument, selectResources } from '../resources.ts';
+import { readWithDoubt } from '../staleness.ts';
+import { changesText, heardText, lacksText, statusText } from '../text.ts';
+
+export const statusCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'; watch?: true }> = {
+  name: 'status',
+  summary: 'Show the state and health of each resource',
+  description:
+    'Show the state and health of each resource. Long messages are truncated unless you use -o wide.\n\n' +
+    'Requires permission to list the custom resources.',
+  arguments: [optionalResourceArgument],
+  options: [
+    allNamespacesOption,
+    outputOption('text', 'wide', 'json'),
+    new Option('-w, --watch', 'Print changes until all resources are Ready'),
+  ],
+  examples: {
+    'Show all resources in a namespace': 'status -n openstack',
+    'Wait for a new control plane to become Ready': 'status -n openstack --watch',
+  },
+  async run(context, { output, watch }) {
+    const { cli, client, namespace } = context;
+    if (watch && output === 'json') throw new Misuse('--watch cannot be combined with -o json.');
+    // A watch may start before the first resource exists.
+    const { all, heard, doubts } = await (watch
+      ? readWithDoubt(client, cli, namespace)
+      : loadResources(context, output));
+    if (watch) cli.print(doubts);
+    const entries = selectResources(context, all);
+    const now = cli.clock.now();
+    const layout = { withNamespace: namespace === undefined, isWide: output === 'wide' };
+    if (output === 'json') cli.print(toJson({ items: entries.map(({ summary }) => summary) }));
+    else cli.print(statusText(entries, now, layout) + lacksText(lacksIn(entries)) + heardText(heard, now));
+    return watch ? watchUntilReady(context, entries, doubts) : exitCodeFor(entries);
+  },
+};
+
+async function watchUntilReady(context: CommandContext, initial: readonly Entry[], warning: string): Promise<number> {
+  const { cli, client, namespace } = context;
+  let previous = { entries: initial, warning };
+  while (previous.entries.length === 0 || exitCodeFor(previous.entries) !== ExitCode.success) {
+    await sleep(cli.clock, 1000);
+    const { all, doubts } = await readWithDoubt(client, cli, namespace);
+    if (doubts !== previous.warning) cli.print(doubts);
+    const entries = selectResources(context, all);
+    cli.print(changesText(previous.entries, entries, cli.clock.now(), namespace === undefined));
+    previous = { entries, warning: doubts };
+  }
+  return ExitCode.success;
+}

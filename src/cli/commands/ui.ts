@@ -1,0 +1,44 @@
+import { InvalidArgumentError, Option } from 'commander';
+import { sleep } from '../../kube/ports.ts';
+import { CommandError, ExitCode, type CommandDefinition } from '../command.ts';
+import { home, lackOf } from '../operator.ts';
+
+/** The web UI listens on the loopback interface of the operator's Pods, so only a port forward reaches it. */
+const uiPort = 8081;
+
+export const uiCommand: CommandDefinition<{ port: number }> = {
+  name: 'ui',
+  summary: 'Forward a local port to the web UI',
+  description:
+    'Forward a local port to the web UI of the operator until you press Ctrl+C.\n\n' +
+    `Requires permission to port-forward to Pods in the namespace ${home}.`,
+  options: [new Option('--port <number>', 'Local port').argParser(parsePort).default(uiPort)],
+  examples: { 'Serve the web UI at http://127.0.0.1:9000': 'ui --port 9000' },
+  async run({ cli, client, kubectlFlags }, { port }) {
+    const problem = await lackOf(client, home);
+    if (problem !== undefined) {
+      const sandbox = "If you use the sandbox, open the URL that 'npm start' printed instead.";
+      throw new CommandError([problem.about, ...problem.commands.map((line) => `  ${line}`), sandbox].join('\n'));
+    }
+    const url = `http://127.0.0.1:${port}`;
+    const closed = new AbortController();
+    const forward = cli
+      .kubectl([...kubectlFlags, '-n', home, 'port-forward', `deployment/${home}`, `${port}:${uiPort}`])
+      .finally(() => closed.abort());
+    const printUrlWhenAvailable = async (): Promise<void> => {
+      while (!closed.signal.aborted && !(await cli.answers(url))) await sleep(cli.clock, 300);
+      if (closed.signal.aborted) return;
+      cli.print(
+        `Open ${url} and sign in with the token of a ServiceAccount that can list the custom resources.\n` +
+          'To create a token, run: kubectl create token SERVICEACCOUNT -n NAMESPACE\n',
+      );
+    };
+    const [code] = await Promise.all([forward, printUrlWhenAvailable()]);
+    return code === 0 ? ExitCode.success : ExitCode.error;
+  },
+};
+
+function parsePort(text: string): number {
+  if (/^[1-9]\d{0,4}$/.test(text) && Number(text) <= 65_535) return Number(text);
+  throw new InvalidArgumentError('Specify a number from 1 to 65535.');
+}

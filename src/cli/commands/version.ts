@@ -1,0 +1,27 @@
+import type { V1DeploymentSpec } from '@kubernetes/client-node';
+import { isApiError } from '../../kube/errors.ts';
+import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { version } from '../../version.ts';
+import { ExitCode, type CommandDefinition } from '../command.ts';
+import { home } from '../operator.ts';
+
+export const versionCommand: CommandDefinition = {
+  name: 'version',
+  summary: 'Print the plugin version and the operator image',
+  description:
+    'Print the version of the plugin and the image of the installed operator.\n\n' +
+    `Requires permission to get Deployments in the namespace ${home}.`,
+  examples: { 'Print both versions': 'version', 'Print the plugin version without a cluster': '--version' },
+  async run({ cli, client }) {
+    cli.print(`kubectl-openstack  ${version}\n`);
+    try {
+      const ref = { namespace: home, name: home };
+      const { spec } = await client.get<KubeObject & { spec?: V1DeploymentSpec }>(Builtin.Deployment, ref);
+      cli.print(`openstack-operator ${spec?.template.spec?.containers[0]?.image}\n`);
+    } catch (error) {
+      if (!isApiError(error, 'NotFound', 'Forbidden')) throw error;
+      cli.print(`openstack-operator unknown (${error.message})\n`);
+    }
+    return ExitCode.success;
+  },
+};
