@@ -62,7 +62,7 @@ describe('kubectl openstack', () => {
     await cloud.clock.advance(3_600_000);
     for (const command of ['status', 'why']) {
       expect(await say(command)).toBe(1);
-      expect(out).toMatch(/^\? .*1h0m/);
+      expect(out).toMatch(/^Warning: .*1h0m/);
       expectWording();
       expect(out).not.toContain('✓');
     }
@@ -71,7 +71,7 @@ describe('kubectl openstack', () => {
     expectWording();
     expect(await say('status', '-o', 'json')).toBe(1);
     expect(JSON.parse(out)).toMatchObject({ items: [{ health: 'unknown' }, {}, {}] });
-    expect(err).toMatch(/^\? .*1h0m/);
+    expect(err).toMatch(/^Warning: .*1h0m/);
   });
 
   it('is not misled by a clock that is wrong', async () => {
@@ -147,7 +147,7 @@ describe('kubectl openstack', () => {
     const [outage] = (await jsonOf<{ items: Why[] }>('why')).items;
     expect(outage).toMatchObject({ name: 'mariadb', pod: { container: 'mariadb', ended: { exitCode: 1 } } });
     expect(isCausedByChange(outage!)).toBe(false);
-    await say('history', '--since', '10m');
+    await say('history', '--since', '10m', '-o', 'wide');
     expect(out).toMatch(/1m0s.* ✕ MariaDB\/mariadb +Ready +Degraded +StatefulSet.*Keystone\/keystone.*\n$/);
     expectWording();
     cloud.world.faults.end('pod-crash:mariadb-server');
@@ -259,7 +259,7 @@ describe('kubectl openstack', () => {
     await cloud.clock.advance(3_600_000);
     await cloud.apply('Memcached', 'another');
     await cloud.clock.until(() => isReady(cloud.cr('Memcached', 'another')), 60_000);
-    expect(await say('history')).toBe(0);
+    expect(await say('history', '-o', 'wide')).toBe(0);
     const times = out.split('\n').slice(1, -1);
     expect(times).toEqual([...times].sort((a, b) => a.slice(0, 20).localeCompare(b.slice(0, 20))));
     expect(times.at(-1)).toMatch(/Memcached\/another +Deployed +Ready +\S/);

@@ -90,7 +90,7 @@ describe('of a resource that was Ready, a Pod that', () => {
       );
       expect(order).not.toContain(Number.NaN);
       expect(order).toEqual(order.toSorted((a, b) => a - b));
-      expect(await openstack('history')).toMatch(new RegExp(`${outage?.from} +${outage?.until} .*Pod/${ref.name}`));
+      expect(await openstack('history', '-o', 'wide')).toMatch(new RegExp(`${outage?.from} +${outage?.until} .*Pod/${ref.name}`));
       await scene.until('its end is an Event', async () =>
         (await scene.list('Event')).some(
           (event) => event['reason'] === 'Ready' && String(event['note']).includes(`Pod/${ref.name}`),

@@ -101,7 +101,7 @@ export async function openStage() {
         whyAll: await say('why'),
         whyCloud: await say('why', 'OpenStackControlPlane/cloud'),
         status: await say('status', '-o', 'wide'),
-        history: await say('history', `${kind}/${name}`),
+        history: await say('history', `${kind}/${name}`, '-o', 'wide'),
         page: plainText((await pages.ask(`/instances/${kind}/${namespace}/${name}`)).text),
         events: events
           .filter(({ regarding }) => regarding?.uid === uid)

@@ -96,6 +96,6 @@ it('restores the networks in OVN after the northbound database loses its volume'
 });
 
 async function expectOutageInHistory(resource: string, object: string): Promise<void> {
-  const history = await plugin(cluster().kubeconfig, 'history', '--since', '5m', '-n', cloud);
+  const history = await plugin(cluster().kubeconfig, 'history', '-o', 'wide', '--since', '5m', '-n', cloud);
   expect(history).toMatch(new RegExp(`${resource} +Ready +Degraded .*${object}`, 'i'));
 }
