@@ -128,7 +128,7 @@ function endOfReady({ cr, summary }: Entry): string | undefined {
   const status = storedStatus(cr);
   if (status === undefined || summary.ready === 'True') return undefined;
   const last = status.outages?.at(-1);
-  if (last !== undefined && last.until === undefined && last.from !== undefined) return last.from;
+  if (last !== undefined && last.endTime === undefined && last.startTime !== undefined) return last.startTime;
   const since = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionTime;
   // One that was made anew over what the last has left is Degraded from its first moment.
   const isNew = Date.parse(since ?? '') - Date.parse(cr.metadata.creationTimestamp ?? '') < 5_000;

@@ -256,8 +256,8 @@ export function historyText(
         from,
         to,
         [
-          ...(outage?.served === true ? ['remained available'] : []),
-          ...(outage?.times === undefined ? [] : [`${outage.times} times`]),
+          ...(outage?.remainedAvailable === true ? ['remained available'] : []),
+          ...(outage?.count === undefined ? [] : [`${outage.count} times`]),
           why,
           ...(heldUp.length === 0 ? [] : [`blocked ${heldUp.join(', ')}`]),
         ].join('; '),
@@ -267,9 +267,9 @@ export function historyText(
   );
 }
 
-function endOf({ from, until }: NonNullable<Happening['outage']>, now: number): string {
-  const ms = (until === undefined ? now : Date.parse(until)) - Date.parse(from ?? '');
-  return `${until ?? 'ongoing'} (${from === undefined ? 'start time unknown' : span(ms)})`;
+function endOf({ startTime, endTime }: NonNullable<Happening['outage']>, now: number): string {
+  const ms = (endTime === undefined ? now : Date.parse(endTime)) - Date.parse(startTime ?? '');
+  return `${endTime ?? 'ongoing'} (${startTime === undefined ? 'start time unknown' : span(ms)})`;
 }
 
 /** A line for each resource that does not stand as it stood before. */

@@ -39,8 +39,8 @@ describe('a resource that was Ready', () => {
     end();
     expect(await cloud.clock.until(() => isReady(memcached()))).toBe(true);
     expect(status()).toMatchObject({ state: 'Ready', outages: [{ kind: 'Pod', reason: 'Degraded' }] });
-    const [{ from = '', until = '' } = {}] = status().outages ?? [];
-    expect((Date.parse(until) - Date.parse(from)) / 1000).toBe(120);
+    const [{ startTime = '', endTime = '' } = {}] = status().outages ?? [];
+    expect((Date.parse(endTime) - Date.parse(startTime)) / 1000).toBe(120);
     expect(passed).toEqual(['Ready → Degraded', 'Degraded → Ready']);
     const events = (await cloud.admin.list(Builtin.Event, { namespace: 'default' })).items;
     const told = events.filter(({ note }) => String(note).includes('Degraded'));

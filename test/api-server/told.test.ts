@@ -85,12 +85,18 @@ describe('of a resource that was Ready, a Pod that', () => {
       const outage = (await status()).outages?.at(-1);
       expect(outage).toMatchObject({ kind: 'Pod', name: ref.name, reason });
       // Kubernetes timestamps have whole seconds.
-      const order = [begun, Date.parse(outage?.from ?? ''), ended, Date.parse(outage?.until ?? ''), Date.now()].map(
-        (time) => Math.floor(time / 1000),
-      );
+      const order = [
+        begun,
+        Date.parse(outage?.startTime ?? ''),
+        ended,
+        Date.parse(outage?.endTime ?? ''),
+        Date.now(),
+      ].map((time) => Math.floor(time / 1000));
       expect(order).not.toContain(Number.NaN);
       expect(order).toEqual(order.toSorted((a, b) => a - b));
-      expect(await openstack('history', '-o', 'wide')).toMatch(new RegExp(`${outage?.from} +${outage?.until} .*Pod/${ref.name}`));
+      expect(await openstack('history', '-o', 'wide')).toMatch(
+        new RegExp(`${outage?.startTime} +${outage?.endTime} .*Pod/${ref.name}`),
+      );
       await scene.until('its end is an Event', async () =>
         (await scene.list('Event')).some(
           (event) => event['reason'] === 'Ready' && String(event['note']).includes(`Pod/${ref.name}`),

@@ -87,10 +87,10 @@ describe.each(troubles)('$fault of $component', (trouble) => {
   });
 
   it('is the one outage that is listed afterwards, unless a step was to be done again', () => {
-    const outages = after.outages.map(({ kind, name, reason, from = '', until = '' }) => ({
+    const outages = after.outages.map(({ kind, name, reason, startTime = '', endTime = '' }) => ({
       what: `${kind}/${name} ${reason}`,
-      from: Date.parse(from),
-      until: Date.parse(until),
+      from: Date.parse(startTime),
+      until: Date.parse(endTime),
     }));
     const what = expect.stringMatching(new RegExp(`^${object}.*${reason}$`)) as string;
     expect(outages).toEqual(backTo === undefined ? [{ what, from: near(times.began), until: near(times.up) }] : []);

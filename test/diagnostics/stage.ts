@@ -94,7 +94,7 @@ export async function openStage() {
       return {
         columns: columnsOf(cr),
         cause,
-        outages: outages.filter(({ until }) => until === undefined || Date.parse(until) >= began),
+        outages: outages.filter(({ endTime }) => endTime === undefined || Date.parse(endTime) >= began),
         ready: conditionOf(cr, 'Ready')?.status ?? 'Unknown',
         available: conditionOf(cr, 'Available')?.status ?? 'Unknown',
         why: await say('why', `${kind}/${name}`),

@@ -45,7 +45,7 @@ it(`records one outage with few writes for each of ${count} resources that lose 
   expect(root).toMatchObject([{ kind: 'Pod', reason: 'CrashLoopBackOff' }]);
   for (const outages of others) expect(outages).toMatchObject([{ kind: 'MariaDB', name: 'mariadb' }]);
   for (const [outage] of [root ?? [], ...others])
-    expect(Date.parse(outage?.until ?? '') - Date.parse(outage?.from ?? '')).toBeGreaterThan(590_000);
+    expect(Date.parse(outage?.endTime ?? '') - Date.parse(outage?.startTime ?? '')).toBeGreaterThan(590_000);
 
   expect(Object.entries(Object.fromEntries(writes)).filter(([, times]) => times > 4)).toEqual([]);
   expect([...events].filter(([, told]) => told.length > 2)).toEqual([]);

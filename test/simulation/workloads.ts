@@ -220,7 +220,7 @@ async function outage(stage: Stage): Promise<void> {
   end();
   await stage.until('it is well', () => status().state === 'Ready');
   const last = status().outages?.at(-1);
-  const length = Date.parse(last?.until ?? '') - Date.parse(last?.from ?? '');
+  const length = Date.parse(last?.endTime ?? '') - Date.parse(last?.startTime ?? '');
   stage.check('the outage is told from when to when', length > 400_000 && length < 800_000);
 }
 

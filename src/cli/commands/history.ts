@@ -26,7 +26,9 @@ export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json
     const { all } = await loadResources(context, output);
     const start = cli.clock.now() - since;
     const isRecent = ({ at, outage }: Happening): boolean =>
-      outage === undefined ? Date.parse(at) >= start : outage.until === undefined || Date.parse(outage.until) >= start;
+      outage === undefined
+        ? Date.parse(at) >= start
+        : outage.endTime === undefined || Date.parse(outage.endTime) >= start;
     const withKinds = (entries: readonly Entry[]) => entries.map(({ summary, cr }) => ({ kind: summary.kind, cr }));
     const items = happeningsOf(withKinds(selectResources(context, all)), withKinds(all))
       .filter(isRecent)

@@ -76,28 +76,28 @@ describe('what is told of a look', () => {
   });
 
   it('is an outage when it is noted and when it is over, not as the state changes', () => {
-    const outage: Outage = { from: at, kind: 'Pod', name: 'p', reason: 'OOMKilled', message: 'Pod/p: OOMKilled' };
+    const outage: Outage = { startTime: at, kind: 'Pod', name: 'p', reason: 'OOMKilled', message: 'Pod/p: OOMKilled' };
     const [down, noted] = [status({ state: 'Degraded' }), status({ state: 'Degraded', outages: [outage] })];
     expect(newsIn(keystone, status({}), down, [passage('Ready', 'Degraded')])).toEqual({ passages: [], notes: [] });
     const begun = newsIn(keystone, down, noted, []);
     expect(begun.notes).toMatchObject([{ type: 'Warning', reason: 'OOMKilled' }]);
     expect(begun.passages).toMatchObject([{ from: 'Ready', to: 'Degraded', why: 'Pod/p: OOMKilled' }]);
-    const over = status({ outages: [{ ...outage, until: '2026-01-01T00:10:00Z' }] });
+    const over = status({ outages: [{ ...outage, endTime: '2026-01-01T00:10:00Z' }] });
     const ended = newsIn(keystone, noted, over, [passage('Degraded', 'Ready')]);
     expect(ended.notes).toMatchObject([{ type: 'Normal', reason: 'Ready' }]);
     expect(ended.passages).toMatchObject([{ from: 'Degraded', to: 'Ready' }]);
   });
 
   it('is the end of an outage once all is Ready, though it served again before', () => {
-    const outage: Outage = { from: at, kind: 'Pod', name: 'p', reason: 'RollingOut', message: 'one of three' };
-    const known = { outages: [{ ...outage, until: '2026-01-01T00:10:00Z' }] };
+    const outage: Outage = { startTime: at, kind: 'Pod', name: 'p', reason: 'RollingOut', message: 'one of three' };
+    const known = { outages: [{ ...outage, endTime: '2026-01-01T00:10:00Z' }] };
     const serving = status({ state: 'Degraded', ...known });
     expect(newsIn(keystone, status({ state: 'Degraded', outages: [outage] }), serving, []).passages).toEqual([]);
     expect(newsIn(keystone, serving, status(known), [passage('Degraded', 'Ready')])).toMatchObject({
       passages: [{ from: 'Degraded', to: 'Ready' }],
       notes: [{ reason: 'Ready' }],
     });
-    const old = { outages: [{ ...outage, until: '2025-12-31T23:50:00Z' }] };
+    const old = { outages: [{ ...outage, endTime: '2025-12-31T23:50:00Z' }] };
     const planned = newsIn(keystone, status({ state: 'Degraded', ...old }), status(old), [
       passage('Degraded', 'Ready'),
     ]);

@@ -34,14 +34,14 @@ function moveNote(kind: Kind, { cause, state }: Status, moves: readonly Passage[
 
 function outageNews(before: Status | undefined, { outages = [], state }: Status): News {
   const [was, is] = [before?.outages?.at(-1), outages.at(-1)];
-  const isKnown = was?.from === is?.from && was?.until === is?.until && was?.times === is?.times;
+  const isKnown = was?.startTime === is?.startTime && was?.endTime === is?.endTime && was?.count === is?.count;
   if (is === undefined || (isKnown && !(state === 'Ready' && isOfThisTime(before, is))))
     return { passages: [], notes: [] };
-  const { from, until, reason, message, kind, name } = is;
+  const { startTime, endTime, reason, message, kind, name } = is;
   const what = `${kind}/${name}: ${reason}`;
-  if (until === undefined) {
-    const passage = { at: from ?? '', from: 'Ready', to: 'Degraded', why: message };
-    const served = is.served === true ? ', and goes on serving' : '';
+  if (endTime === undefined) {
+    const passage = { at: startTime ?? '', from: 'Ready', to: 'Degraded', why: message };
+    const served = is.remainedAvailable === true ? ', and goes on serving' : '';
     return {
       passages: [passage],
       notes: [{ type: 'Warning', reason, message: `Ready → Degraded${served}: ${message}` }],
@@ -49,22 +49,22 @@ function outageNews(before: Status | undefined, { outages = [], state }: Status)
   }
   if (reason === 'Unseen') return { passages: [], notes: [{ type: 'Warning', reason, message }] };
   if (state !== 'Ready') return { passages: [], notes: [] };
-  const why = `it was Degraded from ${from ?? 'an unknown time'} to ${until} because of ${what}`;
-  const passage = { at: until, from: 'Degraded', to: 'Ready', why };
+  const why = `it was Degraded from ${startTime ?? 'an unknown time'} to ${endTime} because of ${what}`;
+  const passage = { at: endTime, from: 'Degraded', to: 'Ready', why };
   return { passages: [passage], notes: [{ type: 'Normal', reason: 'Ready', message: `Degraded → Ready: ${why}` }] };
 }
 
 /** It ended while what it had broken off went on, so that nobody was told yet. */
-function isOfThisTime(before: Status | undefined, { until }: Outage): boolean {
-  if (before?.state !== 'Degraded' || until === undefined) return false;
-  return Date.parse(until) >= Math.floor(Date.parse(before.machine.since) / 1000) * 1000;
+function isOfThisTime(before: Status | undefined, { endTime }: Outage): boolean {
+  if (before?.state !== 'Degraded' || endTime === undefined) return false;
+  return Date.parse(endTime) >= Math.floor(Date.parse(before.machine.since) / 1000) * 1000;
 }
 
 /** That a person has to act, a try that has failed, and why an outage goes on that had been noted before anybody could know. */
 function troubleIn(before: Status | undefined, after: Status): readonly Note[] {
   const [held, outage] = [heldIn(after), before?.outages?.at(-1)];
   // That it lasts is no second story.
-  if (outage !== undefined && outage.until === undefined && outage.reason === held?.reason) return [];
+  if (outage !== undefined && outage.endTime === undefined && outage.reason === held?.reason) return [];
   if (held !== undefined && heldIn(before)?.reason !== held.reason) return [{ type: 'Warning', ...held }];
   const known = before?.machine.attempts ?? {};
   const hasFailed = Object.entries(after.machine.attempts ?? {}).some(
@@ -84,6 +84,6 @@ function heldIn(status: Status | undefined): Pick<Note, 'reason' | 'message'> | 
 
 function isFoundOut(before: Status | undefined, after: Status): boolean {
   const [was, is] = [before?.outages?.at(-1), after.outages?.at(-1)];
-  const goesOn = is !== undefined && is.until === undefined && was?.from === is.from;
+  const goesOn = is !== undefined && is.endTime === undefined && was?.startTime === is.startTime;
   return goesOn && was?.reason !== is.reason && before?.cause?.needs === 'Time';
 }

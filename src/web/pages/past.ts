@@ -39,9 +39,10 @@ function outageLine(context: WebContext, reader: Reader, cr: KubeObject, outage:
     return found === undefined ? [] : downTimesOf(named.kind, found.cr);
   });
   const of = { kind: root.kind, name: root.cr.metadata.name };
-  return html`<li id="outage-${outage.from ?? outage.until}">
+  return html`<li id="outage-${outage.startTime ?? outage.endTime}">
     It
-    <strong class="${outage.served === true ? 'partly' : 'no'}">${troubleOf(outage)}</strong> ${periodOf(outage, now)}:
+    <strong class="${outage.remainedAvailable === true ? 'partly' : 'no'}">${troubleOf(outage)}</strong>
+    ${periodOf(outage, now)}:
     ${root === one ? '' : html`<a href="${linkTo({ ...of, namespace })}">${of.kind}/${of.name}</a>: `}${linked(context, reader, cr, root.outage.message)}
   </li>`;
 }

@@ -77,16 +77,20 @@ export function headlineOf(cr: KubeObject, now: number, others: readonly KubeObj
   );
 }
 
-export function troubleOf({ served, until }: Pick<Outage, 'served' | 'until'>): string {
-  return `${until === undefined ? 'has been' : 'was'} ${served === true ? 'degraded' : 'down'}`;
+export function troubleOf({ remainedAvailable, endTime }: Pick<Outage, 'remainedAvailable' | 'endTime'>): string {
+  return `${endTime === undefined ? 'has been' : 'was'} ${remainedAvailable === true ? 'degraded' : 'down'}`;
 }
 
 /** From when to when, and how long. */
-export function periodOf({ from, until, times }: Pick<Outage, 'from' | 'until' | 'times'>, now: number): Html {
-  const long = from === undefined ? '' : lasting((until === undefined ? now : Date.parse(until)) - Date.parse(from));
-  const again = times === undefined ? '' : `, ${times} times`;
-  if (from === undefined) return html`until ${clock(until)}, nobody saw since when`;
-  if (until === undefined)
-    return html`since ${clock(from)} (<time datetime="${from}" data-lasts>${long}</time>${again})`;
-  return html`${clock(from)} – ${clock(until)} (${long}${again})`;
+export function periodOf(
+  { startTime, endTime, count }: Pick<Outage, 'startTime' | 'endTime' | 'count'>,
+  now: number,
+): Html {
+  const long =
+    startTime === undefined ? '' : lasting((endTime === undefined ? now : Date.parse(endTime)) - Date.parse(startTime));
+  const again = count === undefined ? '' : `, ${count} times`;
+  if (startTime === undefined) return html`until ${clock(endTime)}, nobody saw since when`;
+  if (endTime === undefined)
+    return html`since ${clock(startTime)} (<time datetime="${startTime}" data-lasts>${long}</time>${again})`;
+  return html`${clock(startTime)} – ${clock(endTime)} (${long}${again})`;
 }

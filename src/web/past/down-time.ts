@@ -37,7 +37,7 @@ export function rootOf(one: DownTime, find: (named: DownTime) => readonly DownTi
 const lagMs = 60_000;
 
 function isAtOnce(a: Outage, b: Outage): boolean {
-  const begin = ({ from, until = '' }: Outage): number => Date.parse(from ?? until);
-  const end = ({ until }: Outage): number => (until === undefined ? Infinity : Date.parse(until));
+  const begin = ({ startTime, endTime = '' }: Outage): number => Date.parse(startTime ?? endTime);
+  const end = ({ endTime }: Outage): number => (endTime === undefined ? Infinity : Date.parse(endTime));
   return begin(a) <= end(b) + lagMs && begin(b) <= end(a) + lagMs;
 }

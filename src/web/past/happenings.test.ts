@@ -39,11 +39,17 @@ describe('an outage', () => {
     const outage = { kind: ofKind, name: ofName, reason: 'X', message: `${by} is ill`, ...times };
     return { kind, cr: { ...cr, kind, status: { ...(cr['status'] as object), outages: [outage] } } };
   };
-  const night = { from: '2026-01-01T02:00:00Z', until: '2026-01-01T02:10:00Z' };
-  const database = down('MariaDB', 'db', 'Pod/db-0', { ...night, times: 3 });
-  const user = down('Keystone', 'k', 'MariaDB/db', { from: '2026-01-01T02:00:04Z', until: '2026-01-01T02:10:30Z' });
-  const userOfUser = down('Nova', 'n', 'Keystone/k', { from: '2026-01-01T02:00:09Z', until: '2026-01-01T02:11:00Z' });
-  const later = down('Glance', 'g', 'MariaDB/db', { from: '2026-01-01T05:00:00Z' });
+  const night = { startTime: '2026-01-01T02:00:00Z', endTime: '2026-01-01T02:10:00Z' };
+  const database = down('MariaDB', 'db', 'Pod/db-0', { ...night, count: 3 });
+  const user = down('Keystone', 'k', 'MariaDB/db', {
+    startTime: '2026-01-01T02:00:04Z',
+    endTime: '2026-01-01T02:10:30Z',
+  });
+  const userOfUser = down('Nova', 'n', 'Keystone/k', {
+    startTime: '2026-01-01T02:00:09Z',
+    endTime: '2026-01-01T02:11:00Z',
+  });
+  const later = down('Glance', 'g', 'MariaDB/db', { startTime: '2026-01-01T05:00:00Z' });
   const all = [userOfUser, user, database, later];
 
   it('is told once, with all that it held up', () => {
@@ -52,19 +58,19 @@ describe('an outage', () => {
       ['g', undefined],
       ['db', ['Nova/n', 'Keystone/k']],
     ]);
-    expect(outages[1]).toMatchObject({ at: night.from, why: 'Pod/db-0 is ill', outage: { ...night, times: 3 } });
+    expect(outages[1]).toMatchObject({ at: night.startTime, why: 'Pod/db-0 is ill', outage: { ...night, count: 3 } });
   });
 
   it('of one resource alone says what brought it about', () => {
     expect(happeningsOf([userOfUser], all)[0]).toMatchObject({
       name: 'n',
       why: mentioning('MariaDB/db', 'Degraded', 'Pod/db-0 is ill'),
-      outage: { from: '2026-01-01T02:00:09Z' },
+      outage: { startTime: '2026-01-01T02:00:09Z' },
     });
   });
 
   it('that nobody saw begin stands where it ended', () => {
-    const [first] = happeningsOf([down('MariaDB', 'x', 'Pod/x-0', { until: night.until, reason: 'Unseen' })]);
-    expect(first).toMatchObject({ at: night.until, outage: { until: night.until } });
+    const [first] = happeningsOf([down('MariaDB', 'x', 'Pod/x-0', { endTime: night.endTime, reason: 'Unseen' })]);
+    expect(first).toMatchObject({ at: night.endTime, outage: { endTime: night.endTime } });
   });
 });

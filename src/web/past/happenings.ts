@@ -9,7 +9,7 @@ export interface Happening extends Passage {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
-  readonly outage?: Pick<Outage, 'from' | 'until' | 'times' | 'served'>;
+  readonly outage?: Pick<Outage, 'startTime' | 'endTime' | 'count' | 'remainedAvailable'>;
   /** Resources that were not Ready for the same cause, as Kind/name. */
   readonly heldUp?: readonly string[];
 }
@@ -37,24 +37,24 @@ export function happeningsOf(entries: readonly Told[], all: readonly Told[] = en
     if (!isAsked.has(one.cr) || (root !== one && isAsked.has(root.cr))) return [];
     const heldUp = down.filter((other) => other !== one && roots.get(other) === one).map(nameOf);
     const { cr, kind, outage } = one;
-    const { from, until, times, served } = outage;
+    const { startTime, endTime, count, remainedAvailable } = outage;
     return [
       {
-        at: from ?? until ?? '',
+        at: startTime ?? endTime ?? '',
         from: 'Ready',
         to: 'Degraded',
         why:
           root === one
             ? outage.message
-            : `${nameOf(root)} ${root.outage.until === undefined ? 'is' : 'was'} Degraded: ${root.outage.message}`,
+            : `${nameOf(root)} ${root.outage.endTime === undefined ? 'is' : 'was'} Degraded: ${root.outage.message}`,
         kind,
         namespace: cr.metadata.namespace ?? '',
         name: cr.metadata.name,
         outage: {
-          ...(from === undefined ? {} : { from }),
-          ...(until === undefined ? {} : { until }),
-          ...(times === undefined ? {} : { times }),
-          ...(served === undefined ? {} : { served }),
+          ...(startTime === undefined ? {} : { startTime }),
+          ...(endTime === undefined ? {} : { endTime }),
+          ...(count === undefined ? {} : { count }),
+          ...(remainedAvailable === undefined ? {} : { remainedAvailable }),
         },
         ...(heldUp.length === 0 ? {} : { heldUp: [...new Set(heldUp)] }),
       },

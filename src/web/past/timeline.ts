@@ -18,7 +18,9 @@ const day = 86_400_000;
 /** From when to show: the last day, less of what is younger, and a week where only that has an outage. */
 export function beginOf(crs: readonly KubeObject[], now: number): number {
   const born = Math.min(...crs.map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? '') || now));
-  const last = Math.max(...crs.flatMap(outagesOf).map(({ until }) => (until === undefined ? now : Date.parse(until))));
+  const last = Math.max(
+    ...crs.flatMap(outagesOf).map(({ endTime }) => (endTime === undefined ? now : Date.parse(endTime))),
+  );
   const width = now - last > day && now - last < 7 * day ? 7 * day : day;
   return Math.min(Math.max(born, now - width), now - 60_000);
 }
@@ -47,10 +49,11 @@ export function spansOf(cr: KubeObject, now: number): Span[] {
 }
 
 function withOutage(spans: readonly Span[], outage: Outage, now: number): Span[] {
-  const until = outage.until === undefined ? now : Date.parse(outage.until);
+  const until = outage.endTime === undefined ? now : Date.parse(outage.endTime);
   // Of one that nobody saw begin only the end is known.
-  const from = outage.from === undefined ? until - 1000 : Date.parse(outage.from);
-  const [is, says] = outage.served === true ? (['partly', 'degraded'] as const) : (['down', 'down'] as const);
+  const from = outage.startTime === undefined ? until - 1000 : Date.parse(outage.startTime);
+  const [is, says] =
+    outage.remainedAvailable === true ? (['partly', 'degraded'] as const) : (['down', 'down'] as const);
   const before = spans
     .filter((span) => span.from < from)
     .map((span) => ({ ...span, until: Math.min(span.until, from) }));

@@ -226,14 +226,14 @@ function statusSchema(own: Record<string, Schema>): Schema {
   const outage = {
     type: 'object',
     properties: {
-      from: text(64, 'Absent where nobody saw it begin.'),
-      until: text(64),
+      startTime: text(64, 'Absent where nobody saw it begin.'),
+      endTime: text(64),
       kind: text(1024, 'Of the object that decided.'),
       name,
       reason: name,
       message: sentence,
-      times: { type: 'integer', format: 'int32', description: 'How often, where it came again within minutes.' },
-      served: { type: 'boolean', description: 'All the while it did its work.' },
+      count: { type: 'integer', format: 'int32', description: 'How often, where it came again within minutes.' },
+      remainedAvailable: { type: 'boolean', description: 'All the while it did its work.' },
     },
   };
   const passage = {
@@ -275,7 +275,7 @@ function statusSchema(own: Record<string, Schema>): Schema {
         type: 'array',
         maxItems: 20,
         description:
-          'When it was not Ready though it had been, the oldest first; the last one goes on if it has no `until`.',
+          'When it was not Ready though it had been, the oldest first; the last one goes on if it has no `endTime`.',
         items: outage,
       },
       ...own,

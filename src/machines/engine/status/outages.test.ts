@@ -21,8 +21,8 @@ function moment(at: number, down: number | undefined, more: Partial<Moment> = {}
   };
 }
 
-const noted: Outage = { from: time(100), ...by, reason: 'CrashLoopBackOff', message: 'Pod/p ends' };
-const over: Outage = { ...noted, until: time(400) };
+const noted: Outage = { startTime: time(100), ...by, reason: 'CrashLoopBackOff', message: 'Pod/p ends' };
+const over: Outage = { ...noted, endTime: time(400) };
 
 describe('an outage', () => {
   it('is noted after ten seconds, with when it began', () => {
@@ -47,27 +47,27 @@ describe('an outage', () => {
   it('is over as it serves again, though the change that broke it off goes on', () => {
     const serving = { is: true, reason: 'Serving', message: 'm', since: start + 130_000 };
     const fact = { reason: 'RollingOut', message: 'm', by, rolling: true };
-    expect(outagesAfter([noted], moment(300, 200, { fact, serving }))).toEqual([{ ...noted, until: time(130) }]);
+    expect(outagesAfter([noted], moment(300, 200, { fact, serving }))).toEqual([{ ...noted, endTime: time(130) }]);
   });
 
   it('began as it stopped to serve, however long a change had been on its way', () => {
     const serving = { is: false, reason: 'r', message: 'm', since: start + 800_000 };
     const found = outagesAfter([], moment(820, 700, { serving }));
-    expect(found).toEqual([{ ...noted, from: time(800) }]);
+    expect(found).toEqual([{ ...noted, startTime: time(800) }]);
   });
 
   it('tells that it went on serving, and no more once it did not', () => {
     const serving = { is: true, reason: 'Serving', message: 'm' };
     expect(outagesAfter([], moment(150, 50, { serving }))).toEqual([]);
     const known = outagesAfter([], moment(160, 60, { serving }));
-    expect(known).toEqual([{ ...noted, served: true }]);
+    expect(known).toEqual([{ ...noted, remainedAvailable: true }]);
     expect(outagesAfter(known, moment(170, 70))).toEqual([noted]);
   });
 
   it('ends when the objects say so', () => {
     const serving = { is: true, reason: 'Serving', message: 'm', since: start + 400_000 };
     expect(outagesAfter([noted], moment(410, undefined, { serving }))).toEqual([over]);
-    expect(outagesAfter([noted], moment(410, undefined))).toEqual([{ ...noted, until: time(410) }]);
+    expect(outagesAfter([noted], moment(410, undefined))).toEqual([{ ...noted, endTime: time(410) }]);
   });
 
   it('keeps the cause that told most while the Pod comes up again', () => {
@@ -77,21 +77,23 @@ describe('an outage', () => {
 
   it('that comes again within minutes is the same, and counted', () => {
     const again = outagesAfter([over], moment(510, 10));
-    expect(again).toEqual([{ ...noted, times: 2 }]);
+    expect(again).toEqual([{ ...noted, count: 2 }]);
     expect(outagesAfter([over], moment(1510, 10))).toHaveLength(2);
   });
 
   it('that came and went while nobody looked is found by the times of the Pod', () => {
     const serving = { is: true, reason: 'Serving', message: 'm', by, since: start + 500_000 };
-    const found = { until: time(500), ...by, reason: 'Unseen' };
+    const found = { endTime: time(500), ...by, reason: 'Unseen' };
     expect(outagesAfter([], moment(900, undefined, { serving }))).toMatchObject([found]);
     const told = { ...serving, brokeOffAt: start + 300_000 };
-    expect(outagesAfter([], moment(900, undefined, { serving: told }))).toMatchObject([{ from: time(300), ...found }]);
+    expect(outagesAfter([], moment(900, undefined, { serving: told }))).toMatchObject([
+      { startTime: time(300), ...found },
+    ]);
     const brief = { ...serving, brokeOffAt: start + 495_000 };
     expect(outagesAfter([], moment(900, undefined, { serving: brief }))).toEqual([]);
     // No start time is recorded; then the outage is already recorded.
     expect(outagesAfter([], moment(900, undefined, { serving, servedSince: undefined }))).toEqual([]);
-    expect(outagesAfter([{ ...over, until: time(500) }], moment(900, undefined, { serving }))).toHaveLength(1);
+    expect(outagesAfter([{ ...over, endTime: time(500) }], moment(900, undefined, { serving }))).toHaveLength(1);
   });
 
   it('pushes out the oldest of twenty', () => {

@@ -5,18 +5,18 @@ import { short } from './short.ts';
 /** A time in which a resource that had been Ready was not. */
 export interface Outage {
   /** RFC 3339, by the objects' own times. Absent where nobody saw it begin. */
-  readonly from?: string;
+  readonly startTime?: string;
   /** Absent while it goes on. */
-  readonly until?: string;
+  readonly endTime?: string;
   /** What decided it. */
   readonly kind: string;
   readonly name: string;
   readonly reason: string;
   readonly message: string;
   /** How often, where it came again within minutes. */
-  readonly times?: number;
+  readonly count?: number;
   /** All the while it did its work: only something of it was missing. */
-  readonly served?: true;
+  readonly remainedAvailable?: true;
 }
 
 /** What is known as a resource is looked at. */
@@ -58,10 +58,10 @@ export function outagesAfter(known: readonly Outage[], moment: Moment): readonly
   const before = open === undefined ? known : known.slice(0, -1);
   const { isDegraded, now, serving } = moment;
   if (open !== undefined) {
-    if (isDegraded && (open.served === true || !isPlanned(moment))) return [...before, wentOn(open, moment)];
-    const from = open.from === undefined ? 0 : Date.parse(open.from);
+    if (isDegraded && (open.remainedAvailable === true || !isPlanned(moment))) return [...before, wentOn(open, moment)];
+    const from = open.startTime === undefined ? 0 : Date.parse(open.startTime);
     const until = serving.since !== undefined && serving.since > from ? Math.min(serving.since, now) : now;
-    return [...before, { ...open, until: timeOf(until) }];
+    return [...before, { ...open, endTime: timeOf(until) }];
   }
   if (!isDegraded) return moment.wasReady ? withUnseen(known, moment) : known;
   const at = notedAt(known, moment);
@@ -75,7 +75,7 @@ function isPlanned({ serving, fact }: Moment): boolean {
 
 function openOf(outages: readonly Outage[]): Outage | undefined {
   const last = outages.at(-1);
-  return last?.until === undefined ? last : undefined;
+  return last?.endTime === undefined ? last : undefined;
 }
 
 function begun(known: readonly Outage[], moment: Moment): readonly Outage[] {
@@ -83,25 +83,25 @@ function begun(known: readonly Outage[], moment: Moment): readonly Outage[] {
   const from = beginOf(moment, since);
   const last = known.at(-1);
   const now: Outage = {
-    from: timeOf(from),
+    startTime: timeOf(from),
     ...decidedBy(moment),
-    ...(serving.is ? { served: true } : {}),
+    ...(serving.is ? { remainedAvailable: true } : {}),
   };
   const isAgain =
-    last?.until !== undefined &&
+    last?.endTime !== undefined &&
     last.kind === now.kind &&
     last.name === now.name &&
-    from - Date.parse(last.until) < flapMs;
+    from - Date.parse(last.endTime) < flapMs;
   if (!isAgain) return [...known, now].slice(-most);
-  const { until: _, served, ...first } = last;
-  const again = { ...first, reason: now.reason, message: now.message, times: (last.times ?? 1) + 1 };
-  return [...known.slice(0, -1), served === true && serving.is ? { ...again, served } : again];
+  const { endTime: _, remainedAvailable, ...first } = last;
+  const again = { ...first, reason: now.reason, message: now.message, count: (last.count ?? 1) + 1 };
+  return [...known.slice(0, -1), remainedAvailable === true && serving.is ? { ...again, remainedAvailable } : again];
 }
 
 /** What was wrong is told better than that something comes up again. */
 function wentOn(open: Outage, moment: Moment): Outage {
-  const { served, ...rest } = open;
-  const kept = served === true && moment.serving.is ? { ...rest, served } : rest;
+  const { remainedAvailable, ...rest } = open;
+  const kept = remainedAvailable === true && moment.serving.is ? { ...rest, remainedAvailable } : rest;
   const isTelling = moment.fact?.troubled === true || moment.fact?.stalled === true;
   return isTelling ? { ...kept, ...decidedBy(moment) } : kept;
 }
@@ -114,10 +114,10 @@ function withUnseen(known: readonly Outage[], { serving, servedSince, now }: Mom
   const from = brokeOffAt !== undefined && brokeOffAt >= servedSince ? brokeOffAt : undefined;
   if (from !== undefined && since - from < briefMs) return known;
   const last = known.at(-1);
-  if (last?.until !== undefined && Date.parse(last.until) >= since) return known;
+  if (last?.endTime !== undefined && Date.parse(last.endTime) >= since) return known;
   const message = `${by.kind}/${by.name} came up anew while no operator looked`;
-  const unseen: Outage = { until: timeOf(since), ...by, reason: 'Unseen', message };
-  return [...known, from === undefined ? unseen : { from: timeOf(from), ...unseen }].slice(-most);
+  const unseen: Outage = { endTime: timeOf(since), ...by, reason: 'Unseen', message };
+  return [...known, from === undefined ? unseen : { startTime: timeOf(from), ...unseen }].slice(-most);
 }
 
 function decidedBy({ fact, self }: Moment): Pick<Outage, 'kind' | 'name' | 'reason' | 'message'> {
