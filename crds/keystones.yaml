@@ -679,7 +679,7 @@ spec:
                       type: string
                       maxLength: 16384
                       description: Whom its clients have to trust, in PEM.
-                    nextAuthority:
+                    nextCABundle:
                       description: Who signs it once that is in tls.caBundle, in PEM.
                       type: string
                       maxLength: 16384

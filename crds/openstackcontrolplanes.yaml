@@ -2631,7 +2631,7 @@ spec:
                   description: "Of which releases its services are: two while it goes from one to the other."
                   type: string
                   maxLength: 40
-                wayBack:
+                rollback:
                   description: "While it goes to another release: whether it could go back, and how."
                   type: string
                   maxLength: 200

@@ -19,7 +19,7 @@ const usage = `openstack-operator: brings up and runs OpenStack on Kubernetes
   --quiet                  with --sandbox: say where it is, and nothing of what happens
   --kubeconfig FILE        the cluster; default: KUBECONFIG, the Pod's own account, ~/.kube/config
   --namespace NS           look after this namespace only; default: all
-  --own-namespace NS       where the operator's own objects live; default: the Pod's, or openstack-operator
+  --operator-namespace NS       where the operator's own objects live; default: the Pod's, or openstack-operator
   --image-prefix PREFIX    where images come from (${defaultSettings.imagePrefix})
   --allowed-images LIST    what may run besides that: beginnings of images, each with its registry, separated by commas
   --distro NAME            second half of the image tags (${defaultSettings.distro})
@@ -63,7 +63,7 @@ async function run(args: string[]): Promise<number> {
       quiet: { type: 'boolean', default: false },
       kubeconfig: { type: 'string' },
       namespace: { type: 'string' },
-      'own-namespace': { type: 'string' },
+      'operator-namespace': { type: 'string' },
       'image-prefix': { type: 'string', default: defaultSettings.imagePrefix },
       'allowed-images': { type: 'string', default: '' },
       distro: { type: 'string', default: defaultSettings.distro },
@@ -125,7 +125,7 @@ async function run(args: string[]): Promise<number> {
     identity: `${hostname()}_${process.pid}_${Date.now().toString(36)}`,
     kubeconfig: values.kubeconfig,
     namespace: oneNamespace(values.namespace),
-    ownNamespace: values['own-namespace'],
+    ownNamespace: values['operator-namespace'],
     workers: wholeNumber('--workers', values.workers, 1),
     leaderElect: !values['no-leader-elect'],
     ...(web === undefined ? {} : { pages: web.pagesInCluster({ host: values['web-host'], port: webPort }) }),

@@ -59,13 +59,13 @@ spec:
         owner.?controller.orValue(false) && owner.apiVersion.startsWith('openstack.k8s.io/'))
     # By a person who may change it: the operator cannot write that itself.
     - name: wasHandedOver
-      expression: variables.before.metadata.?annotations['openstack.k8s.io/hand-over-to'].hasValue()
+      expression: variables.before.metadata.?annotations['openstack.k8s.io/allow-adoption-by'].hasValue()
     # So it is by its label, its proof, or who controls it.
     - name: wasOurs
       expression: >-
         variables.wasControlled || variables.wasHandedOver
         || variables.before.metadata.?labels['app.kubernetes.io/managed-by'].orValue('') == 'openstack-operator'
-        || variables.before.metadata.?annotations['openstack.k8s.io/proof'].hasValue()
+        || variables.before.metadata.?annotations['openstack.k8s.io/signature'].hasValue()
     - name: isSameInside
       expression: >-
         request.operation == 'UPDATE' && object.?spec == oldObject.?spec && object.?data == oldObject.?data
@@ -74,8 +74,8 @@ spec:
       expression: >-
         request.operation == 'UPDATE' && object.metadata.?labels == oldObject.metadata.?labels
         && object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
-        && object.metadata.?annotations['openstack.k8s.io/proof'] == oldObject.metadata.?annotations['openstack.k8s.io/proof']
-        && object.metadata.?annotations['openstack.k8s.io/hand-over-to'] == oldObject.metadata.?annotations['openstack.k8s.io/hand-over-to']
+        && object.metadata.?annotations['openstack.k8s.io/signature'] == oldObject.metadata.?annotations['openstack.k8s.io/signature']
+        && object.metadata.?annotations['openstack.k8s.io/allow-adoption-by'] == oldObject.metadata.?annotations['openstack.k8s.io/allow-adoption-by']
   validations:
     - expression: "!request.namespace.startsWith('kube-')"
       messageExpression: "variables.at + ': the operator changes nothing in the namespaces of Kubernetes'"
@@ -88,7 +88,7 @@ spec:
     - expression: variables.isResource || variables.isKey || variables.wasOurs
       messageExpression: >-
         variables.at + ': the operator did not make it, and leaves it as it is; whoever wants to hand it over
-        annotates it with openstack.k8s.io/hand-over-to'
+        annotates it with openstack.k8s.io/allow-adoption-by'
     - expression: >-
         !variables.isResource
         || (request.operation == 'CREATE' && variables.isControlled)
@@ -97,7 +97,7 @@ spec:
         || (variables.isSameInside && variables.isAsMuchOurs)
       messageExpression: >-
         variables.at + ": its spec is a person's; the operator writes those alone that it makes for a control plane; whoever
-        wants to hand it over to one annotates it with openstack.k8s.io/hand-over-to"
+        wants to hand it over to one annotates it with openstack.k8s.io/allow-adoption-by"
     - expression: "request.resource.resource != 'secrets' || request.operation != 'CREATE' || object.?type.orValue('Opaque') == 'Opaque'"
       messageExpression: "variables.at + ': the operator makes Secrets of the type Opaque alone, not ' + object.type"
     - expression: >-

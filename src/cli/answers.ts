@@ -91,7 +91,7 @@ export function lacksIn(entries: readonly Entry[]): string[] {
 function withPod(summary: Summary, pod: PodReport | undefined): Summary {
   const { cause } = summary;
   if (cause === undefined || pod === undefined) return summary;
-  const reason = pod.lostNode === undefined || cause.reason === 'MemberMissing' ? cause.reason : 'PodLingers';
+  const reason = pod.lostNode === undefined || cause.reason === 'MemberMissing' ? cause.reason : 'PodStuckTerminating';
   return { ...summary, cause: { ...cause, kind: 'Pod', name: pod.name, reason } };
 }
 

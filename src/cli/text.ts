@@ -104,10 +104,10 @@ function headOf({ health, kind, name, state, since, available, failures, retryAt
 }
 
 const acts = {
-  Time: 'Automatic. No action is required.',
+  Wait: 'Automatic. No action is required.',
   Dependency: 'Automatic, after the dependency is resolved.',
   Retry: 'Retried automatically until the cause is fixed.',
-  Person: 'Manual action is required.',
+  UserAction: 'Manual action is required.',
 } as const;
 
 /** What is behind it, whom it holds up, and what to do. */
@@ -138,7 +138,7 @@ function restOf({ cause, root, pod, blocks, similar, advice, ...why }: Why, now:
     ['Recent change:', changeText(why, now)],
     [
       'Recovery:',
-      root === undefined ? undefined : acts[root.needs === 'Time' && why.health === 'failed' ? 'Retry' : root.needs],
+      root === undefined ? undefined : acts[root.needs === 'Wait' && why.health === 'failed' ? 'Retry' : root.needs],
     ],
     ['Same cause:', similar.length === 0 ? undefined : similar.join(', ')],
     ['Blocks:', blocks.length === 0 ? undefined : blocks.join(', ')],

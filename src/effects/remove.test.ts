@@ -106,7 +106,10 @@ describe('the ledger', () => {
     const { metadata } = keeper;
     await keepLedger(keeper, '{"jobs":{}}', hands);
     const found = hands.api.get(Builtin.Secret, ref('a'));
-    expect(found.metadata.annotations).toEqual({ ...metadata.annotations, 'openstack.k8s.io/record': '{"jobs":{}}' });
+    expect(found.metadata.annotations).toEqual({
+      ...metadata.annotations,
+      'openstack.k8s.io/checkpoint': '{"jobs":{}}',
+    });
     expect(found['data']).toEqual({ k: 'eA==' });
   });
 
@@ -121,7 +124,7 @@ describe('the ledger', () => {
     const older = { ...keeper, metadata: { ...metadata, resourceVersion: '1' } };
     await expect(keepLedger(older, '{}', hands)).rejects.toMatchObject({ reason: 'Conflict' });
     expect(hands.api.get(Builtin.Secret, ref('a')).metadata.annotations).not.toHaveProperty([
-      'openstack.k8s.io/record',
+      'openstack.k8s.io/checkpoint',
     ]);
   });
 });

@@ -57,7 +57,7 @@ describe('the key that seals what is stored', () => {
     expect(await cloud.clock.until(ready, 60_000)).toBe(true);
     await cloud.admin.mergePatch(Builtin.Secret, at, { data: other });
     expect(await cloud.clock.until(() => reason() === 'KeyReplaced', 60_000)).toBe(true);
-    const annotations = { 'openstack.k8s.io/hand-over-to': 'Barbican/barbican' };
+    const annotations = { 'openstack.k8s.io/allow-adoption-by': 'Barbican/barbican' };
     await cloud.admin.mergePatch(Builtin.Secret, at, { metadata: { annotations } });
     expect(await cloud.clock.until(() => ready() && pods() !== before[1], 600_000)).toBe(true);
     expect(config()).not.toBe(before[0]);

@@ -85,7 +85,7 @@ describe.each([
     await deleteResourceAndCheckpoint();
     await cloud.apply(kind, 'c', {});
     await cloud.clock.advance(120_000);
-    expect(conditionOf(cr(), 'Stalled')?.reason).toBe('ClusterExpected');
+    expect(conditionOf(cr(), 'Stalled')?.reason).toBe('ClusteringRequired');
     expect(log).toEqual([]);
   });
 

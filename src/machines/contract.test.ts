@@ -54,7 +54,7 @@ describe('A release that takes something away from the schema', () => {
     expect(textOf(jobOf('db-sync'))).toContain('"--expand"');
     expect(textOf(jobOf('db-contract'))).toContain('"--contract"');
     await ask(before);
-    await until(() => conditionOf(keystone(), 'Stalled')?.reason === 'ReleaseRefused');
+    await until(() => conditionOf(keystone(), 'Stalled')?.reason === 'IncompatibleRelease');
     expect(conditionOf(keystone(), 'Stalled')?.message).toEqual(mentioning('spec.release', madeUp, imageOf(before)));
     await cloud.clock.advance(600_000);
     expect(running()).toEqual([madeUp, madeUp]);
@@ -68,7 +68,7 @@ describe('A release that takes something away from the schema', () => {
     await ask(before);
     await until(() => conditionOf(jobOf('db-contract'), 'Complete') !== undefined || !jobOf('db-contract'));
     expect(jobOf('db-contract')?.metadata.uid).toBe(uid);
-    expect(conditionOf(keystone(), 'Stalled')?.reason).toBe('ReleaseRefused');
+    expect(conditionOf(keystone(), 'Stalled')?.reason).toBe('IncompatibleRelease');
     expect(running()).toEqual([madeUp, madeUp]);
     await ask(madeUp);
     await ready(madeUp);

@@ -68,7 +68,7 @@ async function setUp(more: object = {}) {
     issueCertificates,
     acceptRoutes,
     uids: () => objects().map(({ metadata }) => metadata.uid),
-    condition: () => conditionOf(cr(), 'PublicEndpointsOpen'),
+    condition: () => conditionOf(cr(), 'PublicEndpointsReady'),
     /** The URL with which the catalog Job of Glance last succeeded. */
     catalogUrl: () => storedLedger(cloud.cr('Glance', 'c-glance')!)?.jobs['endpoint-create']?.['public'],
     /** Changes the spec, and runs the operator until it is idle. The controllers do not react. */

@@ -198,7 +198,7 @@ describe('A Galera cluster', () => {
     // Before they are evicted, and after.
     for (const ms of [10_000, 600_000]) {
       await cloud.clock.advance(ms);
-      expect(cr()?.['status']).toMatchObject({ cause: { reason: 'MemberMissing', name: 'm-1', needs: 'Person' } });
+      expect(cr()?.['status']).toMatchObject({ cause: { reason: 'MemberMissing', name: 'm-1', needs: 'UserAction' } });
       expect(conditionOf(cr(), 'Ready')?.message).toEqual(mentioning('Pod/m-1', 'Pod/m-2', 'Node/'));
     }
   });
@@ -211,7 +211,7 @@ describe('A Galera cluster', () => {
     expect(await cloud.clock.until(() => cr() === undefined && members().length === 0, 600_000)).toBe(true);
     await write({});
     const ready = () => conditionOf(cr(), 'Ready');
-    expect(await cloud.clock.until(() => ready()?.reason === 'ClusterExpected', 600_000)).toBe(true);
+    expect(await cloud.clock.until(() => ready()?.reason === 'ClusteringRequired', 600_000)).toBe(true);
     expect(ready()?.message).toContain('galeraEnabled');
     expect(members()).toEqual([]);
     await write(cluster);

@@ -93,8 +93,8 @@ describe('an image that is not allowed', () => {
         namespace,
         labels: { 'app.kubernetes.io/managed-by': 'openstack-operator' },
         annotations: {
-          'openstack.k8s.io/record': record,
-          'openstack.k8s.io/hand-over-to': 'RabbitMQ/rabbitmq',
+          'openstack.k8s.io/checkpoint': record,
+          'openstack.k8s.io/allow-adoption-by': 'RabbitMQ/rabbitmq',
         },
       },
       data: { username: 'YWJj', password: 'YWJj', cookie: 'YWJj' },

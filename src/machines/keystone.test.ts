@@ -156,7 +156,7 @@ describe('what a Job of Keystone stands for', () => {
     expect(child('db-sync').look(scope({ image: 'keystone:2024.1' }))).toMatchObject({
       is: 'blocked',
       stalled: true,
-      reason: 'ReleaseRefused',
+      reason: 'IncompatibleRelease',
     });
   });
 });

@@ -93,7 +93,7 @@ describe('A Nova upgrade', () => {
     await setRelease('2026.1');
     await until(() => hasRelease(cloud.get(Builtin.Deployment, 'c-nova-api'), '2026.1'));
     await setRelease('2026.2');
-    await until(() => conditionOf(nova(), 'Stalled')?.reason === 'ReleaseRefused');
+    await until(() => conditionOf(nova(), 'Stalled')?.reason === 'IncompatibleRelease');
     expect(hasRelease(cloud.get(Builtin.Job, 'c-nova-db-sync'), '2026.1')).toBe(true);
     endFault();
     for (const release of ['2026.1', '2026.2']) {

@@ -291,7 +291,7 @@ export const openStackControlPlane = defineKind(
         .max(40)
         .optional()
         .describe('Of which releases its services are: two while it goes from one to the other.'),
-      wayBack: z
+      rollback: z
         .string()
         .max(200)
         .optional()
@@ -300,7 +300,7 @@ export const openStackControlPlane = defineKind(
       computes: z.string().max(16).optional().describe('How many computes are ready to run servers, of how many.'),
       services: z.array(standing).max(16).optional().describe('How each service stands.'),
     }),
-    mirrors: ['publicEndpoint', 'release', 'wayBack', 'progress', 'computes', 'services'],
+    mirrors: ['publicEndpoint', 'release', 'rollback', 'progress', 'computes', 'services'],
     columns: [
       { name: 'Release', jsonPath: '.status.release' },
       { name: 'Phase', jsonPath: '.status.phase' },
@@ -357,7 +357,7 @@ export const openStackControlPlane = defineKind(
       ),
       IdentityReady: phase('Keystone has been Ready.', phases.Identity),
       CoreServicesReady: phase('Glance, Placement, Neutron and Nova have been Ready.', phases.CoreServices),
-      PublicEndpointsOpen: {
+      PublicEndpointsReady: {
         about: 'Users outside of the cluster are let in to the APIs, where that is asked for.',
         when: 'at once',
         apply: [...publicChildren(apis), ...backendChildren(apis)],

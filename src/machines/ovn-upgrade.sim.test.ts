@@ -195,7 +195,8 @@ it('upgrades the metadata agent after the Neutron server, and not to a rejected 
   expect(order['metadata-agent']).toEqual(['server']);
 
   await cloud.apply('Neutron', 'neutron', { release: '2026.2' });
-  const isRejected = (): boolean => conditionOf(cloud.cr('Neutron', 'neutron'), 'Stalled')?.reason === 'ReleaseRefused';
+  const isRejected = (): boolean =>
+    conditionOf(cloud.cr('Neutron', 'neutron'), 'Stalled')?.reason === 'IncompatibleRelease';
   expect(await cloud.clock.until(isRejected, 600_000)).toBe(true);
   await cloud.clock.advance(120_000);
   expect(releases('metadata-agent')).toEqual({ 'metadata-agent': '2025.2' });

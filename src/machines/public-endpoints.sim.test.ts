@@ -25,7 +25,7 @@ const cr = () => cloud.cr('OpenStackControlPlane', 'c');
 const until = async (holds: () => boolean): Promise<void> => {
   expect(await cloud.clock.until(holds, 1_200_000)).toBe(true);
 };
-const open = () => conditionOf(cr(), 'PublicEndpointsOpen');
+const open = () => conditionOf(cr(), 'PublicEndpointsReady');
 const specOf = (object: KubeObject | undefined) => (object?.['spec'] ?? {}) as Record<string, unknown>;
 /** What stands in the catalog for users, by the resources that write it there. */
 const told = () => blocks.map((name) => specOf(cloud.cr(kindOf(name), `c-${name}`))['publicEndpoint']);
@@ -51,7 +51,7 @@ describe('Users come in by a Gateway', () => {
     expect(isReady(cr())).toBe(false);
     expect(open()).toMatchObject({
       status: 'False',
-      reason: 'KindMissing',
+      reason: 'CRDNotInstalled',
       message: mentioning('HTTPRoute', 'gateway.networking.k8s.io/v1'),
     });
     expect(told()).toEqual(blocks.map(() => undefined));
@@ -144,7 +144,7 @@ describe('A Gateway before APIs with TLS', () => {
   ])('calls them so once it has said that it can, and goes back $back', async ({ last, again }) => {
     await install(cloud, HTTPRoute);
     await write(way, tls);
-    await reach(() => open()?.reason === 'KindMissing' && open()?.message.includes('BackendTLSPolicy') === true);
+    await reach(() => open()?.reason === 'CRDNotInstalled' && open()?.message.includes('BackendTLSPolicy') === true);
     await install(cloud, BackendTLSPolicy);
     await reach(() => conditionOf(cr(), 'Ready')?.reason === 'PolicyNotAccepted');
     expect(modes()).toBe('Preferred');

@@ -81,7 +81,7 @@ describe('A cloud that is to be of another release', () => {
 
   it('is refused where there is no way, and nothing of it is touched', async () => {
     await ask('2026.2');
-    await until(() => conditionOf(service('Keystone'), 'Stalled')?.reason === 'ReleaseRefused');
+    await until(() => conditionOf(service('Keystone'), 'Stalled')?.reason === 'IncompatibleRelease');
     expect(conditionOf(service('Keystone'), 'Stalled')?.message).toEqual(
       mentioning('spec.release', '2025.2', '2026.1'),
     );
@@ -120,7 +120,7 @@ describe('A cloud that is to be of another release', () => {
     await ask('2026.1');
     await ready('2026.1');
     await ask('2025.1');
-    await until(() => conditionOf(service('Nova'), 'Stalled')?.reason === 'ReleaseRefused');
+    await until(() => conditionOf(service('Nova'), 'Stalled')?.reason === 'IncompatibleRelease');
     await cloud.clock.advance(600_000);
     expect(running()).toEqual(services.map(() => '2026.1'));
     expect(conditionOf(whole(), 'Available')).toMatchObject({ status: 'True' });

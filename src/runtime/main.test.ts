@@ -18,7 +18,7 @@ it('an operator whose port is taken says so and ends: nobody could ask how it do
     const [clusters, users] = [[{ name: 's', cluster: { server: api.url } }], [{ name: 's', user: {} }]];
     const contexts = [{ name: 's', context: { cluster: 's', user: 's' } }];
     writeFileSync(kubeconfig, JSON.stringify({ clusters, users, contexts, 'current-context': 's' }));
-    const taken = ['--http-port', new URL(api.url).port, '--own-namespace', 'operator'];
+    const taken = ['--http-port', new URL(api.url).port, '--operator-namespace', 'operator'];
     const operator = spawn(process.execPath, ['src/main.ts', '--kubeconfig', kubeconfig, ...taken], {
       timeout: 40_000,
       killSignal: 'SIGKILL',

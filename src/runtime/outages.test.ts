@@ -66,7 +66,7 @@ describe('a resource that was Ready', () => {
     await cloud.clock.advance(600_000);
     await cloud.start({ onPassage });
     expect(await cloud.clock.until(() => status().outages !== undefined)).toBe(true);
-    expect(status().outages).toMatchObject([{ reason: 'Unseen', kind: 'Deployment', name: 'memcached' }]);
+    expect(status().outages).toMatchObject([{ reason: 'Unobserved', kind: 'Deployment', name: 'memcached' }]);
     expect(isReady(memcached())).toBe(true);
   });
 });

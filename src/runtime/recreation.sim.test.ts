@@ -141,7 +141,7 @@ describe('a deletion that a referrer blocks', () => {
       reason: 'StillReferenced',
       message: mentioning('Keystone/keystone', '--cascade=orphan'),
     });
-    expect(mariadb()?.['status']).toMatchObject({ cause: { kind: 'Keystone', needs: 'Person' } });
+    expect(mariadb()?.['status']).toMatchObject({ cause: { kind: 'Keystone', needs: 'UserAction' } });
 
     await cloud.admin.delete(type, ref, { propagationPolicy: 'Orphan' });
     await until(cloud, () => mariadb() === undefined);

@@ -14,8 +14,8 @@ const labelsOf = (kind: string, component: string) => ({
 function planted(kind: string, id: string, keys: readonly string[]): KubeObject {
   const annotations = {
     'openstack.k8s.io/owner': `${kind}/${kind.toLowerCase()}`,
-    'openstack.k8s.io/proof': '00000000:00000000000000000000000000000000',
-    'openstack.k8s.io/record': JSON.stringify({ dataID: 'x', jobs: { 'db-sync': { image: 'x' } } }),
+    'openstack.k8s.io/signature': '00000000:00000000000000000000000000000000',
+    'openstack.k8s.io/checkpoint': JSON.stringify({ dataID: 'x', jobs: { 'db-sync': { image: 'x' } } }),
   };
   return {
     apiVersion: 'v1',
@@ -61,20 +61,20 @@ describe('data that somebody put there before', () => {
   it('is taken over where it is handed over to the resource that asks for it, and not before', async () => {
     const cloud = await testCloud();
     const object = planted('MariaDB', 'root-password', ['password']);
-    delete object.metadata.annotations?.['openstack.k8s.io/record'];
+    delete object.metadata.annotations?.['openstack.k8s.io/checkpoint'];
     const { metadata } = await cloud.admin.create(Builtin.Secret, object);
     const operator = await cloud.start();
     const annotations = { 'openstack.k8s.io/adopt': `Secret/mariadb-root-password=${metadata.uid}` };
     await cloud.apply('MariaDB', 'mariadb', {}, { annotations });
     const stalled = () => conditionOf(cloud.cr('MariaDB', 'mariadb'), 'Stalled');
     expect(await cloud.clock.until(() => stalled()?.reason === 'NameConflict', 60_000)).toBe(true);
-    const handed = { metadata: { annotations: { 'openstack.k8s.io/hand-over-to': 'MariaDB/mariadb' } } };
+    const handed = { metadata: { annotations: { 'openstack.k8s.io/allow-adoption-by': 'MariaDB/mariadb' } } };
     await cloud.admin.mergePatch(Builtin.Secret, at('mariadb-root-password'), handed);
     const ready = () => conditionOf(cloud.cr('MariaDB', 'mariadb'), 'Ready');
     expect(await cloud.clock.until(() => ready()?.status === 'True', 600_000)).toBe(true);
     const found = cloud.get(Builtin.Secret, 'mariadb-root-password');
     expect(found?.['data']).toEqual(object['data']);
-    expect(found?.metadata.annotations?.['openstack.k8s.io/proof']).not.toMatch(/^0+:/);
+    expect(found?.metadata.annotations?.['openstack.k8s.io/signature']).not.toMatch(/^0+:/);
     operator.kill();
     cloud.world.stop();
   });
@@ -195,7 +195,7 @@ describe('an operator that lost its key', () => {
     const { cloud } = up;
     const secret = () => cloud.get(Builtin.Secret, 'keystone-db-password');
     const before = [up.pods(), secret()?.['data']];
-    const proof = secret()?.metadata.annotations?.['openstack.k8s.io/proof'];
+    const proof = secret()?.metadata.annotations?.['openstack.k8s.io/signature'];
     up.kill();
     const key = { namespace: 'operator', name: 'openstack-operator-digest-key' };
     await cloud.admin.delete(Builtin.Secret, key);
@@ -203,7 +203,7 @@ describe('an operator that lost its key', () => {
     await cloud.clock.advance(600_000);
     expect(up.isUp()).toBe(true);
     expect([up.pods(), secret()?.['data'], up.begun]).toEqual([...before, []]);
-    expect(secret()?.metadata.annotations?.['openstack.k8s.io/proof']).not.toBe(proof);
+    expect(secret()?.metadata.annotations?.['openstack.k8s.io/signature']).not.toBe(proof);
     up.end();
   });
 });
@@ -219,7 +219,7 @@ describe('a resource that has the name of another kind’s', () => {
     await cloud.admin.delete(Builtin.Job, at('twin-endpoint-create'), { propagationPolicy: 'Background' });
     up.begun.length = 0;
     const annotations = { 'openstack.k8s.io/adopt': `Secret/twin-db-password=${secret?.metadata.uid}` };
-    const handed = { metadata: { annotations: { 'openstack.k8s.io/hand-over-to': 'Glance/twin' } } };
+    const handed = { metadata: { annotations: { 'openstack.k8s.io/allow-adoption-by': 'Glance/twin' } } };
     await cloud.admin.mergePatch(Builtin.Secret, at('twin-db-password'), handed);
     await cloud.apply('Glance', 'twin', { deletionPolicy: 'Delete' }, { annotations });
     await cloud.clock.advance(120_000);

@@ -29,7 +29,7 @@ export function wayFrom(summary: Summary, find: (ref: Ref) => Summary | undefine
   for (let last = summary; ;) {
     // A resource that needs manual action is the root cause, even if its message names another resource.
     const { ready, cause } = last;
-    const next = ready === 'True' || cause === undefined || cause.needs === 'Person' ? undefined : find(cause);
+    const next = ready === 'True' || cause === undefined || cause.needs === 'UserAction' ? undefined : find(cause);
     if (next === undefined || next.ready === 'True' || seen.has(keyFor(next))) return way;
     seen.add(keyFor(next));
     way.push(next);

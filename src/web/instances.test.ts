@@ -119,7 +119,7 @@ describe('lists', () => {
       ...summary(undefined, { name }),
       kind,
       waitingFor: `Job/${name}-db-sync is running`,
-      cause: { ...cause('Time'), kind: 'Job', name: `${name}-db-sync`, needs: 'Time' },
+      cause: { ...cause('Wait'), kind: 'Job', name: `${name}-db-sync`, needs: 'Wait' },
     })),
   );
 

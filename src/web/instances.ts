@@ -125,7 +125,7 @@ function healthOf(it: {
   if (it.paused) return 'paused';
   if (it.ready) return 'done';
   if (it.needs === 'Dependency') return 'waiting';
-  if (it.stalled || it.needs === 'Person') return 'actionRequired';
+  if (it.stalled || it.needs === 'UserAction') return 'actionRequired';
   return it.failures > 0 || it.needs === 'Retry' ? 'failed' : 'active';
 }
 

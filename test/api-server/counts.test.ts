@@ -46,9 +46,11 @@ it('sends a fixed set of requests to bring up a Keystone', () => {
 
 it('reports the bring-up in its metrics', async () => {
   const metrics = await (await fetch(`${bench.operator.url}/metrics`)).text();
-  expect(metrics).toMatch(/machine_instances\{kind="Keystone",state="Ready"\} [1-9]/);
+  expect(metrics).toMatch(/openstack_operator_resources\{kind="Keystone",state="Ready"\} [1-9]/);
   expect(metrics).toMatch(/controller_runtime_reconcile_total\{controller="Keystone",result="success"\} [1-9]/);
-  expect(metrics).toMatch(/machine_transitions_total\{kind="Keystone",from="DBCreated",to="DBSynced"\} [1-9]/);
+  expect(metrics).toMatch(
+    /openstack_operator_resource_transitions_total\{kind="Keystone",from="DBCreated",to="DBSynced"\} [1-9]/,
+  );
 });
 
 if (isNightly)

@@ -48,7 +48,7 @@ export class OperatorProcess {
       ...this.#program,
       '--kubeconfig',
       kubeconfig,
-      ...(namespace === undefined ? [] : ['--own-namespace', namespace]),
+      ...(namespace === undefined ? [] : ['--operator-namespace', namespace]),
       ...(only === undefined ? [] : ['--namespace', only]),
       ...(leaderElect ? [] : ['--no-leader-elect']),
       '--http-port',

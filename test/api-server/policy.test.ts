@@ -145,15 +145,15 @@ describe("the admission policy of the operator's account", () => {
     const content = { data: { key: 'eQ==' } };
     expect(await dryRun(operator, 'PATCH', secret, content)).toMatch(unownedObject);
     expect(await dryRun(operator, 'DELETE', secret)).toMatch(unownedObject);
-    kubectl('annotate', 'secret', 'of-another', '-n', plain, 'openstack.k8s.io/hand-over-to=Keystone/keystone');
+    kubectl('annotate', 'secret', 'of-another', '-n', plain, 'openstack.k8s.io/allow-adoption-by=Keystone/keystone');
     expect(await dryRun(operator, 'PATCH', secret, content)).toBe('allowed');
-    kubectl('annotate', 'secret', 'of-another', '-n', plain, 'openstack.k8s.io/hand-over-to-');
+    kubectl('annotate', 'secret', 'of-another', '-n', plain, 'openstack.k8s.io/allow-adoption-by-');
   });
 
   it.each([
     ['its label', { labels: ours }],
-    ['a word that hands it over', { annotations: { 'openstack.k8s.io/hand-over-to': 'Keystone/keystone' } }],
-    ['a proof', { annotations: { 'openstack.k8s.io/proof': 'x' } }],
+    ['a word that hands it over', { annotations: { 'openstack.k8s.io/allow-adoption-by': 'Keystone/keystone' } }],
+    ['a proof', { annotations: { 'openstack.k8s.io/signature': 'x' } }],
     ['an owner', { ownerReferences: [{ ...owner, controller: true }] }],
     ['an owner that is not there, so that it is deleted', { ownerReferences: [owner] }],
   ])('lets it make nothing its own by a first write, to do as it likes by a second: %s', async (_, metadata) => {

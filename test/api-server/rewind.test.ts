@@ -105,7 +105,7 @@ async function moveOn(scene: Scene, changes: number): Promise<void> {
 }
 
 async function isCounted(operator: OperatorProcess): Promise<void> {
-  expect(await (await fetch(`${operator.url}/metrics`)).text()).toMatch(/^cluster_went_back_total 1$/m);
+  expect(await (await fetch(`${operator.url}/metrics`)).text()).toMatch(/^openstack_operator_etcd_restores_total 1$/m);
 }
 
 async function health(operator: OperatorProcess): Promise<string> {

@@ -34,7 +34,7 @@ const troubles: Readonly<Record<string, Trouble>> = {
   },
   'was to go and does not': {
     kind: 'RabbitMQ',
-    reason: 'PodLingers',
+    reason: 'PodStuckTerminating',
     data: (node) => [node],
     annotations: { 'sim/never-ready': 'true', 'sim/stop-delay': '10m' },
     isDeleted: true,

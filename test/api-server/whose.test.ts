@@ -82,7 +82,7 @@ describe.concurrent('an object that a user with only the create permission added
     // Nor may who changes the resource alone: somebody who may change the object hands it over.
     await adopt(carer, named(root, root), named(volume, root));
     await untouched(scene, [root, volume]);
-    const handed = { metadata: { annotations: { [Annotation.handOverTo]: 'MariaDB/mariadb' } } };
+    const handed = { metadata: { annotations: { [Annotation.allowAdoptionBy]: 'MariaDB/mariadb' } } };
     for (const each of [root, volume]) await bench.client.mergePatch(typeOf(each.kind), refOf(each), handed);
     await inTheWay(scene, 'MariaDB', [volume]);
     await untouched(scene, [volume]);

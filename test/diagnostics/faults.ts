@@ -73,7 +73,7 @@ export const troubles: readonly Trouble[] = [
     component: 'cloud-mariadb-server',
     kind: 'MariaDB',
     object: 'Pod/cloud-mariadb-0',
-    reason: 'PodLingers',
+    reason: 'PodStuckTerminating',
   },
   {
     fault: 'volume-lost:data-cloud-rabbitmq-0',

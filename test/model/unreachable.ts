@@ -19,8 +19,8 @@ export const reviewedUnreachable: Readonly<Record<string, readonly string[]>> = 
   Neutron: ['NodesReady → Bootstrapped', 'Ready → Bootstrapped', 'Degraded → Bootstrapped'],
   OpenStackControlPlane: [
     ...withoutCleanUp,
-    // The same applies to the `PublicEndpointsOpen` step.
-    'PublicEndpointsOpen → CoreServicesReady',
+    // The same applies to the `PublicEndpointsReady` step.
+    'PublicEndpointsReady → CoreServicesReady',
     'Ready → CoreServicesReady',
     'Degraded → CoreServicesReady',
   ],

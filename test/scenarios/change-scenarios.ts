@@ -74,7 +74,7 @@ export function changeScenarios(
       const it = await keystoneScene();
       const before = at(await it.need('Deployment', 'keystone-api'), 'spec');
       await it.patch('Keystone', 'keystone', { spec: { image: 'quay.io/openstack.kolla/keystone:2024.1' } });
-      await it.says('Keystone', 'keystone', 'Stalled', 'True', 'ReleaseRefused', '2024.1');
+      await it.says('Keystone', 'keystone', 'Stalled', 'True', 'IncompatibleRelease', '2024.1');
       expect(at(await it.need('Deployment', 'keystone-api'), 'spec')).toEqual(before);
       await it.patch('Keystone', 'keystone', { spec: { image: null } });
       await it.ready('Keystone', 'keystone');

@@ -23,7 +23,7 @@ const touched: readonly (readonly [ResourceType, string])[] = [
 const strips: readonly ((object: KubeObject) => object)[] = [
   () => ({ metadata: { labels: null } }),
   ({ metadata }) =>
-    metadata.annotations?.['openstack.k8s.io/proof'] === undefined ? {} : { metadata: { ownerReferences: null } },
+    metadata.annotations?.['openstack.k8s.io/signature'] === undefined ? {} : { metadata: { ownerReferences: null } },
   // Of what has an owner reference: the reference says enough.
   ({ metadata }) => ({
     metadata: (metadata.ownerReferences ?? []).length === 0 ? { labels: null } : { annotations: null },

@@ -92,7 +92,7 @@ async function adopt(stage: Stage, resource: string): Promise<void> {
   const asked: string[] = [];
   for (const type of restored) {
     for (const { metadata } of stage.list(type).filter(isIts)) {
-      const annotations = { 'openstack.k8s.io/hand-over-to': resource };
+      const annotations = { 'openstack.k8s.io/allow-adoption-by': resource };
       await stage.person.mergePatch(type, metadata, { metadata: { annotations } });
       asked.push(`${type.kind}/${metadata.name}=${metadata.uid}`);
     }

@@ -33,8 +33,8 @@ function forged(owner: string, name: string, data: Readonly<Record<string, strin
     },
     annotations: {
       'openstack.k8s.io/owner': owner,
-      'openstack.k8s.io/proof': `01234567:${'0123456789abcdef'.repeat(2)}`,
-      ...(record === undefined ? {} : { 'openstack.k8s.io/record': JSON.stringify(record) }),
+      'openstack.k8s.io/signature': `01234567:${'0123456789abcdef'.repeat(2)}`,
+      ...(record === undefined ? {} : { 'openstack.k8s.io/checkpoint': JSON.stringify(record) }),
     },
     content: { type: 'Opaque', data: text },
   };
@@ -151,7 +151,7 @@ function inTheWay({ name, kinds, given, resource, planted }: Case, end: 'taken a
       if (end === 'taken away') {
         for (const one of planted) await stage.remove(one.type, one.name);
       } else {
-        const handed = { metadata: { annotations: { 'openstack.k8s.io/hand-over-to': resource } } };
+        const handed = { metadata: { annotations: { 'openstack.k8s.io/allow-adoption-by': resource } } };
         for (const { type, name: called } of planted)
           await stage.person.mergePatch(type, { namespace: 'cloud', name: called }, handed);
         const adopt = made.map((one) => `${one.kind}/${one.metadata.name}=${one.metadata.uid}`).join(',');

@@ -170,7 +170,7 @@ export function isAdopted(truth: Truth, { kind, metadata }: KubeObject): boolean
   const { namespace = '', name, uid, annotations } = metadata;
   return truth.kinds
     .flatMap((one) => truth.api.list(one.type, { namespace }).items)
-    .filter((cr) => annotations?.['openstack.k8s.io/hand-over-to'] === `${cr.kind}/${cr.metadata.name}`)
+    .filter((cr) => annotations?.['openstack.k8s.io/allow-adoption-by'] === `${cr.kind}/${cr.metadata.name}`)
     .flatMap((cr) => cr.metadata.annotations?.['openstack.k8s.io/adopt']?.split(/[\s,]+/) ?? [])
     .includes(`${kind}/${name}=${uid}`);
 }

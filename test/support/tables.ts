@@ -110,7 +110,7 @@ const service: readonly Row[] = [
 ];
 
 /** Three phases, and the way in. */
-const phases = inOrder('InfrastructureReady', 'IdentityReady', 'CoreServicesReady', 'PublicEndpointsOpen');
+const phases = inOrder('InfrastructureReady', 'IdentityReady', 'CoreServicesReady', 'PublicEndpointsReady');
 
 /** A service with a cell, and computes that come last. */
 const withComputes: readonly Row[] = [
@@ -225,7 +225,7 @@ const byHand: Readonly<Record<string, readonly Row[]>> = {
     'NodesReady',
   ),
   'SecretsReady DBCreated DBSynced CellReady Deployed Bootstrapped ComputesReady': withComputes,
-  'InfrastructureReady IdentityReady CoreServicesReady PublicEndpointsOpen': phases,
+  'InfrastructureReady IdentityReady CoreServicesReady PublicEndpointsReady': phases,
 };
 
 export const tables: Readonly<Record<string, readonly Row[]>> = Object.fromEntries(

@@ -122,7 +122,7 @@ const causes: readonly [
   [
     'an issuer without cert-manager',
     signed({ issuerRef: { name: 'site' } }),
-    { reason: 'KindMissing', object: 'Certificate', data: ['cert-manager'] },
+    { reason: 'CRDNotInstalled', object: 'Certificate', data: ['cert-manager'] },
   ],
   [
     'an authority that is not there',

@@ -45,7 +45,7 @@ function marked(owner: string, proof?: string): object {
   return {
     annotations: {
       'openstack.k8s.io/owner': owner,
-      ...(proof === undefined ? {} : { 'openstack.k8s.io/proof': proof }),
+      ...(proof === undefined ? {} : { 'openstack.k8s.io/signature': proof }),
     },
   };
 }
@@ -61,7 +61,7 @@ async function stuckOn(message: string): Promise<void> {
     lastTransitionTime: '2026-01-01T00:00:00Z',
   };
   const [kind = '', name = ''] = message.split(' ')[0]?.split('/') ?? [];
-  const cause = { kind, name, reason: 'NameConflict', since: '2026-01-01T00:00:00Z', needs: 'Person' };
+  const cause = { kind, name, reason: 'NameConflict', since: '2026-01-01T00:00:00Z', needs: 'UserAction' };
   const machine = { version: 1, state: 'Pending', since: '2026-01-01T00:00:00Z', record: {}, history: [] };
   await cloud.admin.mergePatch(
     cloud.typeOf('MariaDB'),
@@ -105,7 +105,7 @@ describe('kubectl openstack adopt', () => {
     const annotations = () => cloud.get(Builtin.Secret, 'mariadb-root-password')?.metadata.annotations;
     expect(annotations()).toBeUndefined();
     expect(await say('adopt', 'mariadb/mariadb', '--yes')).toBe(0);
-    expect(annotations()).toEqual({ 'openstack.k8s.io/hand-over-to': 'MariaDB/mariadb' });
+    expect(annotations()).toEqual({ 'openstack.k8s.io/allow-adoption-by': 'MariaDB/mariadb' });
   });
 
   it('takes those of one lost key together', async () => {

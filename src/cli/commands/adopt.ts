@@ -41,7 +41,7 @@ async function adopt(entry: Entry, { cli, client }: CommandContext, isConfirmed:
   await confirm(cli, isConfirmed, plain(`Let ${kind}/${name} adopt ${free.map(label).join(', ')} with their data?`));
   for (const object of free) {
     const type = typesOf(cli).find((candidate) => candidate.kind === object.kind);
-    const metadata = { uid: object.metadata.uid, annotations: { [Annotation.handOverTo]: `${kind}/${name}` } };
+    const metadata = { uid: object.metadata.uid, annotations: { [Annotation.allowAdoptionBy]: `${kind}/${name}` } };
     if (type !== undefined) await client.mergePatch(type, refOf(object), { metadata });
   }
   const value = free.map((object) => `${label(object)}=${object.metadata.uid ?? ''}`).join(',');

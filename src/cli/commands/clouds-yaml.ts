@@ -63,7 +63,7 @@ async function cloudsYaml(context: CommandContext, isInternal: boolean): Promise
   if (isOwn)
     cli.complain(
       plain(
-        `The file refers to a CA bundle. To save it, run: kubectl get -n ${namespace} keystone/${name} -o jsonpath='{.status.certificate.authority}' >${cloud}.crt\n`,
+        `The file refers to a CA bundle. To save it, run: kubectl get -n ${namespace} keystone/${name} -o jsonpath='{.status.certificate.caBundle}' >${cloud}.crt\n`,
       ),
     );
   if (publicUrl === undefined)

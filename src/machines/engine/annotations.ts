@@ -15,21 +15,21 @@ export const Annotation = {
   /** Objects that are to be taken over though nothing proves them ours: `Secret/a=<uid>,PersistentVolumeClaim/b=<uid>`. */
   adopt: `${GROUP}/adopt`,
   /** On such an object, by who may change it: the resource that may take it over, `MariaDB/mariadb`. */
-  handOverTo: `${GROUP}/hand-over-to`,
+  allowAdoptionBy: `${GROUP}/allow-adoption-by`,
   /** On a CR, by the operator that manages it: the namespace it runs in. Another one keeps off. */
   operator: `${GROUP}/operator`,
   /** On a child: whose it is, for people. */
   owner: `${GROUP}/owner`,
   /** On a child: what proves it; nobody can make it without the operator's digest key. */
-  proof: `${GROUP}/proof`,
+  proof: `${GROUP}/signature`,
   /** On an applied child: the digest of what we last wanted, so that what we want no more is taken away. */
   applied: `${GROUP}/applied`,
   /** On an HTTPRoute, Ingress or public Service: the settings for which it was created. Other settings get a new object. */
   exposure: `${GROUP}/exposure`,
   /** On a child: the recent drift repairs, from which the operator computes its back-off. */
-  restored: `${GROUP}/restored`,
+  restored: `${GROUP}/drift-reverted`,
   /** On what makes Pods, while none is let in: when it was last had to ask again. */
-  askedAgain: `${GROUP}/asked-again`,
+  askedAgain: `${GROUP}/last-retry-time`,
   /** On a rendered Secret: the digest of its data as we wrote it. */
   content: `${GROUP}/content`,
   /** On a Job: what its run stands for, and the how-manieth try this is. */
@@ -42,7 +42,7 @@ export const Annotation = {
   /** And the nonce that asked for it, written with it: a rotation that failed is still to be done. */
   rotatedFor: `${GROUP}/rotated-for`,
   /** On the record's Secret: what must outlive the status. */
-  record: `${GROUP}/record`,
+  record: `${GROUP}/checkpoint`,
   /** On a Pod template: the digest of the configuration it reads; on its workload: today's, where that is by a lost key. */
   config: `${GROUP}/config`,
   /** On a Pod template: the IDs of the certificates that it mounts. */

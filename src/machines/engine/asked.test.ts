@@ -15,7 +15,7 @@ it.each([
   const of = (value: string) => live(Builtin.Secret, 'a', { metadata: { annotations: { [Annotation[name]]: value } } });
   expect(misread(keystone, of(right))).toEqual([]);
   expect(misread(keystone, of(wrong))).toEqual([
-    { type: 'Warning', reason: 'AnnotationMisread', message: mentioning(Annotation[name], wrong, ...says) },
+    { type: 'Warning', reason: 'InvalidAnnotation', message: mentioning(Annotation[name], wrong, ...says) },
   ]);
 });
 
@@ -23,6 +23,6 @@ it('somebody who asks for a retry where no Job runs is told where to', () => {
   const asked = live(Builtin.Secret, 'a', { metadata: { annotations: { [Annotation.retry]: 'now' } } });
   expect(misread(keystone, asked)).toEqual([]);
   expect(misread(mariadb, asked)).toEqual([
-    { type: 'Warning', reason: 'AnnotationMisread', message: mentioning(Annotation.retry, 'MariaDB') },
+    { type: 'Warning', reason: 'InvalidAnnotation', message: mentioning(Annotation.retry, 'MariaDB') },
   ]);
 });

@@ -33,13 +33,13 @@ export function misread(kind: Pick<Kind, 'children' | 'type'>, { metadata }: Kub
   if (rotation !== undefined) return [{ type: 'Warning', reason: 'UnknownRotation', message: rotation }];
   if (annotations[Annotation.retry] !== undefined && children.every(({ verb }) => verb !== 'run')) {
     const message = `the annotation ${Annotation.retry} does nothing on a ${type.kind}, which has no Jobs: write it on the service that failed`;
-    return [{ type: 'Warning', reason: 'AnnotationMisread', message }];
+    return [{ type: 'Warning', reason: 'InvalidAnnotation', message }];
   }
   return forms.flatMap(([name, form, write]): Note[] => {
     const value = annotations[Annotation[name]]?.slice(0, 1024);
     if (value === undefined || form.test(value)) return [];
     const message = `the annotation ${Annotation[name]} says '${value.slice(0, 60)}', which does nothing: write ${write}`;
-    return [{ type: 'Warning', reason: 'AnnotationMisread', message }];
+    return [{ type: 'Warning', reason: 'InvalidAnnotation', message }];
   });
 }
 

@@ -134,7 +134,7 @@ function undefining(kind: Kind, scope: Scope<unknown>, live: (child: Child<unkno
       : {
           is: 'working',
           healthy: false,
-          reason: 'DefinitionDeleted',
+          reason: 'CRDDeleted',
           message: `${first.object.kind}/${first.object.metadata.name} is to stay, and still has an owner that goes`,
           by: { kind: first.object.kind, name: first.object.metadata.name },
         };
@@ -145,7 +145,7 @@ function undefining(kind: Kind, scope: Scope<unknown>, live: (child: Child<unkno
     facts: leaving(stopped, because),
     dues: { Stopped: made.map((one) => released(one, because)) },
     findings: [],
-    notes: [{ type: 'Warning', reason: 'DefinitionDeleted', message }],
+    notes: [{ type: 'Warning', reason: 'CRDDeleted', message }],
   };
 }
 

@@ -286,5 +286,5 @@ function rewritten(kind: Kind, scope: Scope<unknown>): Lesson | undefined {
 function takenBack(cr: KubeObject, ledger: Ledger): readonly Note[] {
   if (ledger.owner === undefined || ledger.owner === cr.metadata.uid) return [];
   const message = 'data of an earlier resource of this name was found and taken back';
-  return [{ type: 'Normal', reason: 'DataTakenBack', message }];
+  return [{ type: 'Normal', reason: 'DataReadopted', message }];
 }

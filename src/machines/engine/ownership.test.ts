@@ -86,7 +86,7 @@ describe('an object of our name that nobody controls', () => {
   });
 
   const asked = (adopt: string) => ({ annotations: { [Annotation.adopt]: adopt } });
-  const handedTo = (resource: string) => ({ ...guessed, [Annotation.handOverTo]: resource });
+  const handedTo = (resource: string) => ({ ...guessed, [Annotation.allowAdoptionBy]: resource });
 
   it('is taken over where the resource asks for that very object, which is handed over to it', () => {
     const given = secret(handedTo('Keystone/a'));
@@ -105,7 +105,7 @@ describe('an object of our name that nobody controls', () => {
     const scope = scopeWith();
     const found = conflictWith(scope, password, secret(guessed), objectFor(scope, password, 'pw'));
     expect(found?.message).toEqual(mentioning('openstack.k8s.io/adopt', 'Secret/a-pw=uid-of-a-pw'));
-    expect(found?.message).toEqual(mentioning('openstack.k8s.io/hand-over-to', 'Keystone/a'));
+    expect(found?.message).toEqual(mentioning('openstack.k8s.io/allow-adoption-by', 'Keystone/a'));
     expect(found).toMatchObject({ stalled: true, settled: false });
   });
 });
@@ -120,7 +120,7 @@ describe('an object of our name that somebody controls', () => {
     { what: 'by an earlier resource of this name', metadata: owner('older'), reason: 'Terminating' },
   ])('is not ours when it is controlled $what, whatever it bears', ({ metadata, reason }) => {
     const adopt = { annotations: { [Annotation.adopt]: 'Secret/a-pw=uid-of-a-pw' } };
-    const annotations = { ...marks, [Annotation.handOverTo]: 'Keystone/a' };
+    const annotations = { ...marks, [Annotation.allowAdoptionBy]: 'Keystone/a' };
     expect(reasonFor(secret(annotations, metadata), adopt)).toBe(reason);
   });
 

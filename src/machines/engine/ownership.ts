@@ -170,7 +170,7 @@ function tooLarge({ unreadBytes }: Partial<UnreadView>, by: { kind: string; name
 export function isAdopted(cr: KubeObject, live: KubeObject): boolean {
   const asked = cr.metadata.annotations?.[Annotation.adopt] ?? '';
   const { name, uid = '', annotations } = live.metadata;
-  const isHandedOver = annotations?.[Annotation.handOverTo] === `${cr.kind}/${cr.metadata.name}`;
+  const isHandedOver = annotations?.[Annotation.allowAdoptionBy] === `${cr.kind}/${cr.metadata.name}`;
   return isHandedOver && uid !== '' && asked.split(/[\s,]+/).includes(`${live.kind}/${name}=${uid}`);
 }
 
@@ -185,7 +185,7 @@ export function strangerMessage(live: KubeObject, wanted: KubeObject): string {
     return `${at} belongs to ${owner.kind}/${owner.name}; give this resource another name, or delete that one first`;
   const adopt =
     `if it is this resource's, run kubectl openstack adopt, or annotate this resource with ${Annotation.adopt}: ${at}=${uid} ` +
-    `and ${at} with ${Annotation.handOverTo}: ${wanted.metadata.annotations?.[Annotation.owner] ?? ''}`;
+    `and ${at} with ${Annotation.allowAdoptionBy}: ${wanted.metadata.annotations?.[Annotation.owner] ?? ''}`;
   const proof = live.metadata.annotations?.[Annotation.proof];
   if (proof === undefined || provesOther(live, wanted)) {
     return `${at} was not made by this resource: nothing proves it; ${adopt}; otherwise ${otherwise}`;

@@ -116,7 +116,7 @@ function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>)
 /** It may be installed at any time, and nothing else tells of it. */
 function unknownKind({ kind, group, version }: ResourceType, by: Finding['by'], now: number): Finding {
   const message = `the cluster does not know ${kind} of ${group}/${version}`;
-  return { is: 'blocked', settled: false, reason: 'KindMissing', message, by, stalled: true, wakeAt: now + 30_000 };
+  return { is: 'blocked', settled: false, reason: 'CRDNotInstalled', message, by, stalled: true, wakeAt: now + 30_000 };
 }
 
 function judgementOf<Spec>(scope: Scope<Spec>, part: Applied<Spec>, live: KubeObject, want: Wanted): Judgement {

@@ -97,7 +97,7 @@ function judge<Spec>(scope: Scope<Spec>, { id }: ResourcePart<Spec>, live: KubeO
   }
   const { conditions = [], cause, outages = [] } = storedStatus(live) ?? {};
   const isStalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
-  const isTroubled = cause?.needs === 'Retry' || cause?.needs === 'Person';
+  const isTroubled = cause?.needs === 'Retry' || cause?.needs === 'UserAction';
   const isOut = outages.length > 0 && outages.at(-1)?.endTime === undefined;
   return {
     is: 'progressing',

@@ -68,6 +68,6 @@ function failureFor(error: unknown): Failure | undefined {
   const kindOf = classify(error);
   if (kindOf === 'conflict') return undefined;
   const message = error instanceof Error ? error.message : String(error);
-  const reason = isApiError(error) ? error.reason : error instanceof NameConflict ? 'NameConflict' : 'Refused';
+  const reason = isApiError(error) ? error.reason : error instanceof NameConflict ? 'NameConflict' : 'Rejected';
   return { reason, message, terminal: kindOf === 'terminal' };
 }

@@ -40,7 +40,7 @@ export async function refuse(
       name: cr.metadata.name,
       reason: 'InvalidSpec',
       since: lastTransitionTime,
-      needs: 'Person',
+      needs: 'UserAction',
     } satisfies Cause,
   };
   try {

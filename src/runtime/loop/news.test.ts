@@ -54,11 +54,11 @@ describe('what is told of a look', () => {
 
   it('is a warning with its reason where something went wrong on the way back, and none where it was asked for', () => {
     const back = [passage('Ready', 'DBCreated')];
-    const refused = status({ state: 'DBCreated', reason: 'ReleaseRefused', needs: 'Person', stalled: true });
+    const refused = status({ state: 'DBCreated', reason: 'IncompatibleRelease', needs: 'UserAction', stalled: true });
     expect(newsIn(keystone, status({}), refused, back).notes).toMatchObject([
-      { type: 'Warning', reason: 'ReleaseRefused' },
+      { type: 'Warning', reason: 'IncompatibleRelease' },
     ]);
-    const asked = status({ state: 'DBCreated', reason: 'NotRun', needs: 'Time' });
+    const asked = status({ state: 'DBCreated', reason: 'NotRun', needs: 'Wait' });
     expect(newsIn(keystone, status({}), asked, back).notes).toMatchObject([{ type: 'Normal', reason: 'NotRun' }]);
   });
 
@@ -70,7 +70,7 @@ describe('what is told of a look', () => {
     ]);
     expect(newsIn(keystone, once, twice, []).notes).toHaveLength(1);
     expect(newsIn(keystone, twice, twice, []).notes).toEqual([]);
-    const held = status({ state: 'DBCreated', needs: 'Person', stalled: true, failures: 2 });
+    const held = status({ state: 'DBCreated', needs: 'UserAction', stalled: true, failures: 2 });
     expect(newsIn(keystone, twice, held, []).notes).toMatchObject([{ type: 'Warning', message: 'no way' }]);
     expect(newsIn(keystone, held, held, []).notes).toEqual([]);
   });

@@ -28,7 +28,7 @@ function moveNote(kind: Kind, { cause, state }: Status, moves: readonly Passage[
   const isBack = order.indexOf(to) >= 0 && order.indexOf(to) < order.indexOf(from);
   if (!isBack || cause === undefined || state === 'Paused')
     return { type: 'Normal', reason: to.split('.').at(-1) ?? to, message };
-  const isTrouble = cause.needs === 'Person' || cause.needs === 'Retry';
+  const isTrouble = cause.needs === 'UserAction' || cause.needs === 'Retry';
   return { type: isTrouble ? 'Warning' : 'Normal', reason: cause.reason, message };
 }
 
@@ -47,7 +47,7 @@ function outageNews(before: Status | undefined, { outages = [], state }: Status)
       notes: [{ type: 'Warning', reason, message: `Ready → Degraded${served}: ${message}` }],
     };
   }
-  if (reason === 'Unseen') return { passages: [], notes: [{ type: 'Warning', reason, message }] };
+  if (reason === 'Unobserved') return { passages: [], notes: [{ type: 'Warning', reason, message }] };
   if (state !== 'Ready') return { passages: [], notes: [] };
   const why = `it was Degraded from ${startTime ?? 'an unknown time'} to ${endTime} because of ${what}`;
   const passage = { at: endTime, from: 'Degraded', to: 'Ready', why };
@@ -79,11 +79,13 @@ function heldIn(status: Status | undefined): Pick<Note, 'reason' | 'message'> | 
   const stalled = status?.conditions.find((condition) => condition.type === 'Stalled' && condition.status === 'True');
   if (stalled !== undefined) return { reason: stalled.reason, message: stalled.message };
   const { cause, waitingFor = '', state } = status ?? {};
-  return cause?.needs === 'Person' && state !== 'Paused' ? { reason: cause.reason, message: waitingFor } : undefined;
+  return cause?.needs === 'UserAction' && state !== 'Paused'
+    ? { reason: cause.reason, message: waitingFor }
+    : undefined;
 }
 
 function isFoundOut(before: Status | undefined, after: Status): boolean {
   const [was, is] = [before?.outages?.at(-1), after.outages?.at(-1)];
   const goesOn = is !== undefined && is.endTime === undefined && was?.startTime === is.startTime;
-  return goesOn && was?.reason !== is.reason && before?.cause?.needs === 'Time';
+  return goesOn && was?.reason !== is.reason && before?.cause?.needs === 'Wait';
 }

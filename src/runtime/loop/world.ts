@@ -154,7 +154,7 @@ function isComponent({ children }: Kind, name: string): boolean {
 
 function unproven(kind: Kind, cr: KubeObject): Note {
   const message = `the record on Secret/${childName(cr.metadata, kind.plan.recordOn ?? '')} bears no proof of this operator: it is not believed`;
-  return { type: 'Warning', reason: 'RecordUnproven', message };
+  return { type: 'Warning', reason: 'RecordSignatureInvalid', message };
 }
 
 /**

@@ -100,13 +100,13 @@ describe('metrics', () => {
     isLeader = true;
     expect(await samples('leader_')).toEqual(['leader_election_master_status{name="openstack-operator"} 1']);
     expect(await samples('event_loop')).toEqual(['event_loop_lag_seconds 1.5']);
-    expect(await samples('machine_')).toEqual([
-      'machine_transitions_total{kind="Keystone",from="Pending",to="Ready"} 1',
+    expect(await samples('openstack_operator_resource')).toEqual([
+      'openstack_operator_resource_transitions_total{kind="Keystone",from="Pending",to="Ready"} 1',
     ]);
   });
 
   it('are apart in each registry', async () => {
     createMetrics({ clock }).transitions.inc({ kind: 'Keystone', from: 'a', to: 'b' });
-    expect(await samples('machine_transitions_total')).toEqual([]);
+    expect(await samples('openstack_operator_resource_transitions_total')).toEqual([]);
   });
 });

@@ -69,8 +69,17 @@ function controllerMetrics(registers: Registers) {
 
 function machineMetrics(registers: Registers) {
   return {
-    transitions: counter(registers, 'machine_transitions_total', 'Transitions of machines', ['kind', 'from', 'to']),
-    wentBack: counter(registers, 'cluster_went_back_total', 'Times that etcd was put back to an earlier state', []),
+    transitions: counter(registers, 'openstack_operator_resource_transitions_total', 'Transitions of machines', [
+      'kind',
+      'from',
+      'to',
+    ]),
+    wentBack: counter(
+      registers,
+      'openstack_operator_etcd_restores_total',
+      'Times that etcd was put back to an earlier state',
+      [],
+    ),
   };
 }
 

@@ -22,16 +22,16 @@ it('tells of each resource how it stands, and for how long it has not served', (
   const samples = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
   const a = 'kind="Keystone",namespace="cloud",name="a"';
   expect(samples).toEqual([
-    'machine_instances{kind="Keystone",state="Degraded"} 1',
-    'machine_instances{kind="Keystone",state="Ready"} 1',
-    'machine_instances{kind="Keystone",state="Pending"} 1',
-    `machine_condition{${a},condition="Ready"} 0`,
-    `machine_condition{${a},condition="Available"} 0`,
-    'machine_condition{kind="Keystone",namespace="cloud",name="b",condition="Available"} 1',
-    `machine_not_serving_seconds{${a}} 600`,
-    'machine_not_serving_seconds{kind="Keystone",namespace="cloud",name="b"} 0',
-    'machine_not_serving_seconds{kind="Keystone",namespace="cloud",name="c"} 0',
-    `machine_job_failures{${a},job="db-sync"} 2`,
+    'openstack_operator_resources{kind="Keystone",state="Degraded"} 1',
+    'openstack_operator_resources{kind="Keystone",state="Ready"} 1',
+    'openstack_operator_resources{kind="Keystone",state="Pending"} 1',
+    `openstack_operator_resource_condition{${a},condition="Ready"} 0`,
+    `openstack_operator_resource_condition{${a},condition="Available"} 0`,
+    'openstack_operator_resource_condition{kind="Keystone",namespace="cloud",name="b",condition="Available"} 1',
+    `openstack_operator_resource_unavailable_seconds{${a}} 600`,
+    'openstack_operator_resource_unavailable_seconds{kind="Keystone",namespace="cloud",name="b"} 0',
+    'openstack_operator_resource_unavailable_seconds{kind="Keystone",namespace="cloud",name="c"} 0',
+    `openstack_operator_resource_job_failures{${a},job="db-sync"} 2`,
   ]);
 });
 

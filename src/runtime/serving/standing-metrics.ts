@@ -15,10 +15,11 @@ const told = new Set([
 ]);
 
 const help = {
-  machine_instances: 'Resources by the state of their machine',
-  machine_condition: 'Conditions of each resource: 1 where True, else 0',
-  machine_not_serving_seconds: 'For how long a resource that was Ready has not done its work; 0 while it does',
-  machine_job_failures: 'How often a Job has failed in a row',
+  openstack_operator_resources: 'Resources by the state of their machine',
+  openstack_operator_resource_condition: 'Conditions of each resource: 1 where True, else 0',
+  openstack_operator_resource_unavailable_seconds:
+    'For how long a resource that was Ready has not done its work; 0 while it does',
+  openstack_operator_resource_job_failures: 'How often a Job has failed in a row',
   openstack_operator_nodes: 'Number of nodes of a resource, including unreachable nodes',
   openstack_operator_nodes_ready: 'Number of nodes of a resource that are reachable and ready',
   openstack_operator_node_unreachable: 'Always 1. Exists for each unreachable node of a resource',
@@ -34,10 +35,10 @@ export function standingMetrics(
   now: number,
 ): string {
   const lines: Record<keyof typeof help, string[]> = {
-    machine_instances: [],
-    machine_condition: [],
-    machine_not_serving_seconds: [],
-    machine_job_failures: [],
+    openstack_operator_resources: [],
+    openstack_operator_resource_condition: [],
+    openstack_operator_resource_unavailable_seconds: [],
+    openstack_operator_resource_job_failures: [],
     openstack_operator_nodes: [],
     openstack_operator_nodes_ready: [],
     openstack_operator_node_unreachable: [],
@@ -54,12 +55,12 @@ export function standingMetrics(
       let since = now;
       for (const { type, status: is, lastTransitionTime } of status?.conditions ?? []) {
         if (!told.has(type)) continue;
-        lines.machine_condition.push(`{${resource},condition="${type}"} ${is === 'True' ? 1 : 0}`);
+        lines.openstack_operator_resource_condition.push(`{${resource},condition="${type}"} ${is === 'True' ? 1 : 0}`);
         if (type === 'Available' && is === 'False' && state === 'Degraded') since = Date.parse(lastTransitionTime);
       }
-      lines.machine_not_serving_seconds.push(`{${resource}} ${Math.max(0, now - since) / 1000}`);
+      lines.openstack_operator_resource_unavailable_seconds.push(`{${resource}} ${Math.max(0, now - since) / 1000}`);
       for (const [job, { failures }] of Object.entries(status?.machine.attempts ?? {}))
-        lines.machine_job_failures.push(`{${resource},job="${labelValue(job)}"} ${failures}`);
+        lines.openstack_operator_resource_job_failures.push(`{${resource},job="${labelValue(job)}"} ${failures}`);
       const nodes = nodesOf(cr);
       if (nodes === undefined) continue;
       lines.openstack_operator_nodes.push(`{${resource}} ${nodes.total}`);
@@ -68,7 +69,7 @@ export function standingMetrics(
         lines.openstack_operator_node_unreachable.push(`{${resource},node="${labelValue(node, 253)}"} 1`);
     }
     for (const [state, count] of states)
-      lines.machine_instances.push(`{kind="${kind}",state="${labelValue(state)}"} ${count}`);
+      lines.openstack_operator_resources.push(`{kind="${kind}",state="${labelValue(state)}"} ${count}`);
   }
   return Object.entries(lines)
     .map(([metric, values]) => {

@@ -23,7 +23,7 @@ export function madeSection(context: WebContext, reader: Reader, kind: Kind, cr:
   const stages = stagesOf(kind, cr, made, (name) => reader.sees(name, namespace));
   const members = stages.flatMap((stage) => stage.members);
   if (members.length === 0) return '';
-  const { phase, release, wayBack, services } = (cr['status'] ?? {}) as Partial<Whole>;
+  const { phase, release, rollback, services } = (cr['status'] ?? {}) as Partial<Whole>;
   // During an upgrade `status.release` names several releases, so it differs from the release of every service.
   const isMoving = services?.some((service) => service.release !== undefined && service.release !== release) === true;
   const releases = new Map(isMoving ? services?.map((service) => [service.name, service.release]) : []);
@@ -40,7 +40,7 @@ export function madeSection(context: WebContext, reader: Reader, kind: Kind, cr:
         Ready${typeof phase === 'string' && phase !== 'Ready' ? `, in phase ${phase}` : ''}</span
       >
     </h2>
-    ${isMoving ? html`<p id="release">Release <b>${release}</b>, service by service. ${wayBack === undefined ? '' : `${wayBack}.`}</p>` : ''}
+    ${isMoving ? html`<p id="release">Release <b>${release}</b>, service by service. ${rollback === undefined ? '' : `${rollback}.`}</p>` : ''}
     <div class="stages">
       ${stages.map(
         (stage, index) =>
@@ -60,7 +60,7 @@ export function madeSection(context: WebContext, reader: Reader, kind: Kind, cr:
 interface Whole {
   readonly phase: string;
   readonly release: string;
-  readonly wayBack: string;
+  readonly rollback: string;
   readonly services: readonly { readonly name: string; readonly release?: string }[];
 }
 

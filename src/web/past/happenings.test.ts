@@ -70,7 +70,7 @@ describe('an outage', () => {
   });
 
   it('that nobody saw begin stands where it ended', () => {
-    const [first] = happeningsOf([down('MariaDB', 'x', 'Pod/x-0', { endTime: night.endTime, reason: 'Unseen' })]);
+    const [first] = happeningsOf([down('MariaDB', 'x', 'Pod/x-0', { endTime: night.endTime, reason: 'Unobserved' })]);
     expect(first).toMatchObject({ at: night.endTime, outage: { endTime: night.endTime } });
   });
 });

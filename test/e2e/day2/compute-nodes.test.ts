@@ -23,8 +23,8 @@ it('deregisters a removed compute node only after its instance is deleted, and r
   await expectInstanceOn(1, 'blocking');
 
   await scaleTo(1);
-  await until('a ComputeKept Event for the host', 180, async () => {
-    const events = await list(cloud, 'events', '--field-selector=reason=ComputeKept');
+  await until('a ComputeRemovalBlocked Event for the host', 180, async () => {
+    const events = await list(cloud, 'events', '--field-selector=reason=ComputeRemovalBlocked');
     return events.some((event) => String(event['message']).includes(host(1)));
   });
   await condition(cloud, controlPlane, 'Ready', 60);

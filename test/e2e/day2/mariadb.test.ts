@@ -80,7 +80,7 @@ it('does not start the old version on upgraded data when the image is reverted d
     (await inMember('mariadbd --version').catch(() => '')).includes(`Ver ${after}.`),
   );
   await setImage(image(before).image);
-  await until('ReleaseRefused', 60, async () => (await cause())?.reason === 'ReleaseRefused');
+  await until('IncompatibleRelease', 60, async () => (await cause())?.reason === 'IncompatibleRelease');
   await isOf(after, 'm-2');
 
   await inMember(`echo ${before} >${versionFile}`);

@@ -51,7 +51,7 @@ describe('A user outside of the cluster', () => {
   it('is let in as soon as there is a gateway, and nobody is sent to one that is not there', async () => {
     expect((await get(cloud, 'oscp', name))?.['status']).toMatchObject({
       conditions: expect.arrayContaining([
-        expect.objectContaining({ reason: 'KindMissing', message: expect.stringContaining('HTTPRoute') }),
+        expect.objectContaining({ reason: 'CRDNotInstalled', message: expect.stringContaining('HTTPRoute') }),
       ]),
     });
     expect((await get(cloud, 'keystone', `${name}-keystone`))?.['spec']).not.toHaveProperty('publicEndpoint');

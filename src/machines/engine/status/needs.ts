@@ -1,7 +1,7 @@
 import { remedies } from './remedies.ts';
 
 /** What a resource needs before it can make progress. */
-export const needs = ['Time', 'Dependency', 'Retry', 'Person'] as const;
+export const needs = ['Wait', 'Dependency', 'Retry', 'UserAction'] as const;
 export type Needs = (typeof needs)[number];
 
 /** Reasons with which a resource waits for a dependency, a referrer or a child. */
@@ -9,10 +9,10 @@ const dependencyReasons = new Set(['DependencyNotReady', 'StillReferenced', 'Not
 
 /** Classifies the observation that blocks a resource. */
 export function needsOf({ reason, stalled, troubled }: Blocker): Needs {
-  if (reason === 'StillReferenced' && stalled === true) return 'Person';
+  if (reason === 'StillReferenced' && stalled === true) return 'UserAction';
   if (dependencyReasons.has(reason)) return 'Dependency';
-  if (stalled === true || remedies[reason]?.isForPeople === true) return 'Person';
-  return troubled === true ? 'Retry' : 'Time';
+  if (stalled === true || remedies[reason]?.isForPeople === true) return 'UserAction';
+  return troubled === true ? 'Retry' : 'Wait';
 }
 
 interface Blocker {

@@ -83,7 +83,7 @@ describe('an outage', () => {
 
   it('that came and went while nobody looked is found by the times of the Pod', () => {
     const serving = { is: true, reason: 'Serving', message: 'm', by, since: start + 500_000 };
-    const found = { endTime: time(500), ...by, reason: 'Unseen' };
+    const found = { endTime: time(500), ...by, reason: 'Unobserved' };
     expect(outagesAfter([], moment(900, undefined, { serving }))).toMatchObject([found]);
     const told = { ...serving, brokeOffAt: start + 300_000 };
     expect(outagesAfter([], moment(900, undefined, { serving: told }))).toMatchObject([

@@ -116,7 +116,7 @@ function withUnseen(known: readonly Outage[], { serving, servedSince, now }: Mom
   const last = known.at(-1);
   if (last?.endTime !== undefined && Date.parse(last.endTime) >= since) return known;
   const message = `${by.kind}/${by.name} came up anew while no operator looked`;
-  const unseen: Outage = { endTime: timeOf(since), ...by, reason: 'Unseen', message };
+  const unseen: Outage = { endTime: timeOf(since), ...by, reason: 'Unobserved', message };
   return [...known, from === undefined ? unseen : { startTime: timeOf(from), ...unseen }].slice(-most);
 }
 

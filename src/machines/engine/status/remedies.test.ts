@@ -5,10 +5,10 @@ import { remedies } from './remedies.ts';
 
 /** Reasons with which a resource goes on by itself, or that are those of something else than a resource that waits. */
 const needNothing = new Set(
-  `Absent AnnotationMisread Asked Available BackupExpired BackupRecorded BackupTimeInvalid Bound CleanUpSkipped DataAccepted DataTakenBack DeadlineExceeded DefinitionDeleted
-  DependencyNotAvailable Done Drifted Exists JobRunning JobTerminating KeyChanged NamespaceTerminating NoAddress NoAnswer NoBackupRecorded
-  NotNeeded NotReady NotRun OldRunActive Orphaned Overtaken PodNotSeen PodsTerminating Progressing Ready Recreating Rendered RollingOut
-  SecretChanged SecretNotReady Serving Skipped Succeeded Terminating Unknown UnknownRotation Unseen Valid Waiting`.split(
+  `Absent InvalidAnnotation PauseRequested Available BackupExpired BackupRecorded BackupTimeInvalid Bound CleanUpSkipped DataAccepted DataReadopted DeadlineExceeded CRDDeleted
+  DependencyNotAvailable Done Drifted Exists JobRunning JobTerminating KeyChanged NamespaceTerminating NoAddress JobResultMissing NoBackupRecorded
+  NotNeeded NotReady NotRun OldRunActive Orphaned Superseded PodNotSeen PodsTerminating NotStalled Progressing Ready Recreating Rendered RollingOut
+  SecretChanged SecretNotReady Serving Skipped Succeeded Terminating Unknown UnknownRotation Unobserved Valid Waiting`.split(
     /\s+/,
   ),
 );

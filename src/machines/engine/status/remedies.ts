@@ -78,7 +78,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     about: 'No node has room for the Pod, or none fits: add one, or ask for less.',
     commands: [describe, 'kubectl describe nodes'],
   },
-  PodLingers: {
+  PodStuckTerminating: {
     isForPeople: true,
     about:
       'Its node does not answer. Only where that is gone for good, delete the Node: the Pod starts elsewhere then. Where the node comes back, two would write to one volume.',
@@ -133,7 +133,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   ProgressDeadlineExceeded: { about: 'The new Pods do not come up: the Events say why.', commands: [describe] },
 
   // The way in
-  KindMissing: {
+  CRDNotInstalled: {
     isForPeople: true,
     about:
       'The cluster has no such kind of object: install what brings it, such as Gateway API or cert-manager, or ask for what goes without. It is looked for twice a minute.',
@@ -223,13 +223,13 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     commands: [edit],
     more: 'images.md',
   },
-  ClusterExpected: {
+  ClusteringRequired: {
     isForPeople: true,
     about: 'Its data is that of a cluster, which stays one: write so in the spec, as it was before.',
     commands: [edit],
     more: 'availability.md',
   },
-  ReleaseRefused: {
+  IncompatibleRelease: {
     isForPeople: true,
     about:
       'The release is unknown, older than the data or too far ahead of it, or the previous upgrade has not completed. Set the release that the message names.',
@@ -257,7 +257,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
       'Store the value in the Secret as one line without a trailing newline. Use `printf`, not `echo`. If the message names a CA or an issuer, repair that instead.',
     commands: [describe],
   },
-  SecretUnread: {
+  SecretUnreadable: {
     about: 'The operator may not read the Secret, or has not yet: its log says which.',
     commands: ['kubectl -n $OPERATOR logs deployment/openstack-operator --tail=50'],
   },
@@ -295,7 +295,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     about: 'Somebody deleted the claim: the data goes when its Pod ends. Make a copy now; this cannot be taken back.',
     commands: [describe],
   },
-  VolumeNotGrown: {
+  VolumeResizeFailed: {
     isForPeople: true,
     about: 'The storage could not make the volume larger: see to it, or ask for the size that it has.',
     commands: [describe, edit],
@@ -315,13 +315,13 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   },
 
   // Nodes
-  ComputeKept: {
+  ComputeRemovalBlocked: {
     isForPeople: true,
     about:
       'A compute is gone and Nova keeps it: evacuate or delete the servers that it has, or end what still reports there.',
     commands: ['openstack server list --all-projects --host NODE', retry],
   },
-  PrivilegedOff: {
+  PrivilegedDisabled: {
     about:
       'Parts of it need root on nodes, and the operator may not start them: whoever installed it decides about `--allow-privileged`.',
     commands: [explained],
@@ -375,7 +375,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     about: "The API server does not know the operator's account any more: apply its manifests again.",
     commands: ['kubectl -n $OPERATOR get deployment,pods,serviceaccount'],
   },
-  Refused: refused,
+  Rejected: refused,
   Invalid: refused,
   BadRequest: refused,
   Unsupported: refused,

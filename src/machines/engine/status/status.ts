@@ -169,7 +169,7 @@ function conditionsFor(kind: Kind, view: View, obstacle: Obstacle | undefined, f
       ? { type: 'Stalled', status: 'True', reason: stalledBy.reason, message: stalledBy.message }
       : failure?.terminal === true
         ? { type: 'Stalled', status: 'True', reason: failure.reason, message: failure.message }
-        : { type: 'Stalled', status: 'False', reason: 'Progressing', message: 'nothing needs a person' };
+        : { type: 'Stalled', status: 'False', reason: 'NotStalled', message: 'nothing needs a person' };
   // As kstatus has it: there only while it is true.
   const isAtWork = obstacle !== undefined && lifecycle === 'live' && stalled.status === 'False';
   const reconciling: Told[] = isAtWork
@@ -181,7 +181,7 @@ function conditionsFor(kind: Kind, view: View, obstacle: Obstacle | undefined, f
           {
             type: 'Paused',
             status: 'True',
-            reason: 'Asked',
+            reason: 'PauseRequested',
             message: 'no change is made until the annotation is taken away',
           },
         ]

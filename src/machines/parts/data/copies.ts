@@ -43,7 +43,7 @@ export function unlessOfCluster<Spec>(
   if (scope.record.volumes[`${part.id}-0`] === undefined && !hasOtherClaims) return undefined;
   const message = `the data of ${scope.kind}/${scope.name} is that of a cluster, which stays one; write ${by}`;
   const who = { kind: scope.kind, name: scope.name };
-  return { unknown: { stalled: true, reason: 'ClusterExpected', message, by: who } };
+  return { unknown: { stalled: true, reason: 'ClusteringRequired', message, by: who } };
 }
 
 /** Of what is there now; undefined while nothing is. */

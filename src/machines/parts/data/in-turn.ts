@@ -46,7 +46,7 @@ interface Said {
 export function between(
   target: string,
   services: readonly Said[],
-): { readonly release?: string; readonly wayBack?: string } {
+): { readonly release?: string; readonly rollback?: string } {
   const known = services.filter((service) => service.release !== undefined);
   if (known.length === 0) return {};
   const others = [...new Set(known.flatMap(({ release = '' }) => release))]
@@ -61,7 +61,7 @@ export function between(
     ? `There is no way back once Pods of ${last} are replaced; until then release: "${from}" is it`
     : `Until Pods of ${last} are replaced, which is the last, release: "${from}" brings every service back, and no data is lost`;
   const some = `${staying.join(', ')} cannot go back to ${from} once at ${target}; until then release: "${from}" is the way back`;
-  return { release, wayBack: staying.length === 0 ? back : some };
+  return { release, rollback: staying.length === 0 ? back : some };
 }
 
 /** It is not Ready at its present generation. */

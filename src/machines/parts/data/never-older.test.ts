@@ -19,7 +19,7 @@ afterEach(() => {
 
 const isUp = (kind: string): boolean => isReady(cloud.cr(kind, 'a'));
 const stalled = (kind: string) => conditionOf(cloud.cr(kind, 'a'), 'Stalled');
-const isRefused = (kind: string): boolean => stalled(kind)?.reason === 'ReleaseRefused';
+const isRefused = (kind: string): boolean => stalled(kind)?.reason === 'IncompatibleRelease';
 const set = () => cloud.get(Builtin.StatefulSet, 'a');
 
 describe.each([

@@ -58,7 +58,7 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, image: string): Find
     `version ${required} may have written to PersistentVolumeClaim/${claims[0]?.name}, and older versions cannot read ` +
     `that data; set spec.image to version ${required} or later, or restore a backup into a new resource`;
   const { due: _, ...rest } = known;
-  return { ...rest, is: 'blocked', settled: live !== undefined, stalled: true, reason: 'ReleaseRefused', message };
+  return { ...rest, is: 'blocked', settled: live !== undefined, stalled: true, reason: 'IncompatibleRelease', message };
 }
 
 /** Returns true if every Pod exists and has either started or cannot start, and Kubernetes is not about to replace one. */

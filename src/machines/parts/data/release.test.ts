@@ -28,7 +28,11 @@ describe('refusedRelease', () => {
     { have: '2025.2', image: 'k@sha256:00', release: '2026.2', data: ['2026.2', 'spec.release', '2026.1'] },
   ])('refuses $image on $have', ({ have, image, release, data }) => {
     const blocked = refusedRelease(scope(image, have, release), image)?.blocked;
-    expect(blocked).toMatchObject({ stalled: true, reason: 'ReleaseRefused', by: { kind: 'Keystone', name: 'a' } });
+    expect(blocked).toMatchObject({
+      stalled: true,
+      reason: 'IncompatibleRelease',
+      by: { kind: 'Keystone', name: 'a' },
+    });
     expect(blocked?.message).toEqual(mentioning(...data));
   });
 });

@@ -7,7 +7,9 @@ export function refusedRelease<Spec extends Imaged>(scope: Scope<Spec>, image: s
   const wanted = releaseFor(scope);
   const have = releaseOn(scope.record);
   const by = { kind: scope.kind, name: scope.name };
-  const refuse = (message: string): Blocked => ({ blocked: { stalled: true, reason: 'ReleaseRefused', message, by } });
+  const refuse = (message: string): Blocked => ({
+    blocked: { stalled: true, reason: 'IncompatibleRelease', message, by },
+  });
   if (releases[wanted] === undefined) {
     const known = Object.keys(releases).join(', ');
     return refuse(`release ${wanted} of image ${image} is not known to this operator (it knows ${known})`);

@@ -171,7 +171,7 @@ function newerSchema<Spec extends Imaged & DatabaseSpec>(
     if (course === 'done') {
       const learned = { release: newest, answers: { [id]: undefined }, jobs: { [id]: ran } };
       const message = `Job/${by.name} has brought the schema to release ${newest} in the meantime`;
-      return { is: 'lost', settled: false, reason: 'Overtaken', message, by, learned };
+      return { is: 'lost', settled: false, reason: 'Superseded', message, by, learned };
     }
     if (course === 'at work')
       return waiting(by, `Job/${by.name} still brings the schema to release ${newest}`, 'OldRunActive');

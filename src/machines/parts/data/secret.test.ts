@@ -258,7 +258,7 @@ describe('a Secret of the user', () => {
 
   it('is not said to be missing where nobody could look', () => {
     const found = user.look(scope({ ...own, unread: ['Secret/mine'] }));
-    expect(found).toMatchObject({ is: 'blocked', reason: 'SecretUnread' });
+    expect(found).toMatchObject({ is: 'blocked', reason: 'SecretUnreadable' });
     expect(found.message).not.toBe(user.look(scope(own)).message);
   });
 

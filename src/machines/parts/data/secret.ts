@@ -134,10 +134,10 @@ function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: C
   const self = `${scope.kind}/${scope.name}`;
   // One that was made anew, while nothing was encrypted yet, is another, too; nobody else has written into that.
   const isReplaced = part.seals === true && seen.notes !== undefined && live.rewritten !== undefined;
-  if (isReplaced && live.metadata.annotations?.[Annotation.handOverTo] !== self) {
+  if (isReplaced && live.metadata.annotations?.[Annotation.allowAdoptionBy] !== self) {
     const message =
       `Secret/${name} was changed by somebody, and what was encrypted with the former key opens with no other; put that ` +
-      `back from a backup, or, if this one is right, annotate Secret/${name} with ${Annotation.handOverTo}: ${self}`;
+      `back from a backup, or, if this one is right, annotate Secret/${name} with ${Annotation.allowAdoptionBy}: ${self}`;
     return { is: 'failed', settled: true, stalled: true, reason: 'KeyReplaced', message, by };
   }
   const rotation: Partial<Finding> | undefined =
@@ -308,7 +308,7 @@ export function given<Spec>(part: {
       const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) as SecretView | undefined;
       if (live === undefined && scope.lookup.isUnread(Builtin.Secret, { namespace: scope.namespace, name })) {
         const message = `Secret/${name}, named in spec.${part.field}, is not known: it was not read yet, or may not be; the operator's log tells`;
-        return { is: 'blocked', settled: false, reason: 'SecretUnread', message, by };
+        return { is: 'blocked', settled: false, reason: 'SecretUnreadable', message, by };
       }
       if (live === undefined) {
         const message = `Secret/${name}, named in spec.${part.field}, does not exist; create it with the key '${part.key}'`;

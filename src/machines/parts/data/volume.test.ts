@@ -59,7 +59,7 @@ describe('a volume claim', () => {
   it('that was to grow and cannot needs a person, who is told both sizes and why', () => {
     const conditions = [{ type: 'ControllerResizeError', status: 'True', message: 'no room' }];
     const found = look({ objects: [claim('u1', { status: { capacity: { storage: '5Gi' }, conditions } })] });
-    expect(found).toMatchObject({ settled: true, stalled: true, reason: 'VolumeNotGrown' });
+    expect(found).toMatchObject({ settled: true, stalled: true, reason: 'VolumeResizeFailed' });
     expect(found.message).toEqual(mentioning('10Gi', '5Gi', 'no room'));
   });
 

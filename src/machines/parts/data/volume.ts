@@ -323,7 +323,7 @@ function bind(at: string, by: Finding['by'], live: KubeObject): Finding {
   const why = whyNotGrown(live);
   if (why !== undefined) {
     const message = `${at} ${why}`;
-    return { is: 'progressing', settled: true, stalled: true, reason: 'VolumeNotGrown', message, by };
+    return { is: 'progressing', settled: true, stalled: true, reason: 'VolumeResizeFailed', message, by };
   }
   return { is: 'ready', settled: true, reason: 'Bound', message: `${at} is bound`, by };
 }

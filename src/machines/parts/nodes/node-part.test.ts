@@ -39,7 +39,7 @@ describe('a part on nodes', () => {
     {
       what: 'the operator may not',
       given: scopeWith({ objects: [privileged] }),
-      reason: 'PrivilegedOff',
+      reason: 'PrivilegedDisabled',
       data: ['DaemonSet/a-switch', '--allow-privileged', 'clouds.allowPrivileged'],
     },
     {

@@ -61,7 +61,7 @@ function against<Spec>(scope: Scope<Spec>, child: Child<Spec>, { what, nodes }: 
   });
   if (!scope.settings.allowPrivileged) {
     return off(
-      'PrivilegedOff',
+      'PrivilegedDisabled',
       'it needs root on nodes; start the operator with --allow-privileged (in its chart clouds.allowPrivileged) to have it',
     );
   }

@@ -162,7 +162,7 @@ describe('a compute that is gone', () => {
     expect(story.look('forget-hosts', one)).toMatchObject({
       is: 'ready',
       message,
-      notes: [{ type: 'Warning', reason: 'ComputeKept', message }],
+      notes: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }],
     });
     expect(story.look('forget-hosts', one).message).toMatchSnapshot();
     const asked = { ...one, annotations: { [Annotation.retry]: 'now' } };

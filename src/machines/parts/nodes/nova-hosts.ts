@@ -169,7 +169,7 @@ function kept<Spec>(
     ...(up === '' ? [] : [`computes have no Pod and still report to Nova: ${up}; end nova-compute there`]),
     `then run kubectl openstack retry nova/${scope.name}`,
   ].join('; ');
-  return { message, notes: [{ type: 'Warning', reason: 'ComputeKept', message }] };
+  return { message, notes: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }] };
 }
 
 function whyLeft(said = ''): ReadonlyMap<string, string> {

@@ -56,7 +56,9 @@ export function unfinishedUpgrade<Spec extends Imaged>(scope: Scope<Spec>): Bloc
   const message =
     `Nova/${scope.name} cannot upgrade to ${desired} because the online data migrations of ${current} have not ` +
     `completed; set spec.release to ${current} and wait until the resource is Ready`;
-  return { blocked: { stalled: true, reason: 'ReleaseRefused', message, by: { kind: scope.kind, name: scope.name } } };
+  return {
+    blocked: { stalled: true, reason: 'IncompatibleRelease', message, by: { kind: scope.kind, name: scope.name } },
+  };
 }
 
 interface NovaUpgrade<Spec> {

@@ -118,7 +118,7 @@ const NETWORK_POLICY_HINT =
 /** Adds the causes and remedies that apply only to Pods on the host network of a fixed node. */
 function withNodeDiagnosis<Spec>(scope: Scope<Spec>, part: DaemonSetPart<Spec>, found: Finding): Finding {
   if (found.is !== 'progressing') return found;
-  if (found.reason === 'PodLingers') return { ...found, reason: 'NodePodStuckTerminating' };
+  if (found.reason === 'PodStuckTerminating') return { ...found, reason: 'NodePodStuckTerminating' };
   const pods = podsOf(scope, part.id).filter((pod) => !isNodeUnreachable(scope, pod));
   const hasPolicies = (scope.cr.spec as DaemonSpec).networkPolicy !== undefined && part.isNodeLocal !== true;
   const isBinding = pods.some((pod) => pod['nodeName'] === undefined && troubleIn([pod]) === undefined);

@@ -175,7 +175,7 @@ describe('a Job that succeeded', () => {
     const first = look({ record: done, objects });
     // On record before anything is done about it.
     const jobs = { sync: { ...key('new'), overtaken: 'yes' } };
-    expect(first).toMatchObject({ is: 'lost', settled: false, reason: 'Overtaken', learned: { jobs } });
+    expect(first).toMatchObject({ is: 'lost', settled: false, reason: 'Superseded', learned: { jobs } });
     expect(first.due).toBeUndefined();
     const second = look({ record: { jobs }, objects });
     expect(second.settled).toBe(false);

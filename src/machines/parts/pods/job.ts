@@ -182,7 +182,7 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
   if (holds) {
     const message = `Job/${name} is there for what was wanted in between: what is wanted now has to run again`;
     const learned = { jobs: { [task.id]: overtake(recorded) } };
-    return { is: 'lost', settled: false, reason: 'Overtaken', message, by, learned };
+    return { is: 'lost', settled: false, reason: 'Superseded', message, by, learned };
   }
   const because = whyToRun(recorded, recorded === undefined ? [] : changed(bareKey(recorded)));
   const is = recorded === undefined ? 'absent' : 'lost';
@@ -222,7 +222,7 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
     if (!isSeen && scope.now < until)
       return { ...waiting(by, `Job/${name} has ended, and its Pod is not seen to yet`, 'PodNotSeen'), wakeAt: until };
     const message = `it ended well, but did not say ${task.says?.what}`;
-    return failure(scope, live, { ...complete, reason: 'NoAnswer', message }, pods, by);
+    return failure(scope, live, { ...complete, reason: 'JobResultMissing', message }, pods, by);
   }
   if (complete !== undefined || (failed === undefined && isAnswered && hasSucceeded(live, pods))) {
     const taught = task.learn?.(scope) ?? {};

@@ -103,7 +103,7 @@ export function lingering(pods: readonly KubeObject[], now: number): Trouble | n
   const message =
     `Pod/${name} was to end at ${first.since} and is still there; kubectl get node ${node} says how its node does: where ` +
     `that is Ready, a finalizer may hold the Pod; where it is gone for good, kubectl delete node ${node}`;
-  return { reason: 'PodLingers', message, by: { kind: Builtin.Pod.kind, name } };
+  return { reason: 'PodStuckTerminating', message, by: { kind: Builtin.Pod.kind, name } };
 }
 
 /** Nobody hears of its node: its containers are as they were last told, and it may be dead as well as serving. */

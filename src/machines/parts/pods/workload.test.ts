@@ -236,7 +236,7 @@ describe('a Pod that does not end', () => {
 
   it('needs a person then, who is told the node and what to do', () => {
     const found = seen(-30_000);
-    expect(found).toMatchObject({ stalled: true, reason: 'PodLingers', by: { kind: 'Pod', name: 'a-api-x' } });
+    expect(found).toMatchObject({ stalled: true, reason: 'PodStuckTerminating', by: { kind: 'Pod', name: 'a-api-x' } });
     expect(found.message).toContain('kubectl get node gone');
   });
 

@@ -140,7 +140,7 @@ function expiry({ of, at, time, nearFrom }: End, now: number): Told {
 export const certificateField = z
   .object({
     authority: z.string().max(16_384).describe('Whom its clients have to trust, in PEM.'),
-    nextAuthority: z.string().max(16_384).optional().describe('Who signs it once that is in tls.caBundle, in PEM.'),
+    nextCABundle: z.string().max(16_384).optional().describe('Who signs it once that is in tls.caBundle, in PEM.'),
     notAfter: z.string().max(20).optional().describe('When it ends, or an authority above it.'),
   })
   .optional()
@@ -158,6 +158,6 @@ export function certificateStatus(scope: Scope<Secured>): CertificateStatus {
     scope,
     certificate.names.filter((name) => name.endsWith(`.${scope.namespace}.svc`)),
   );
-  const next = offer.fault === undefined && offer.authority !== authority ? { nextAuthority: offer.authority } : {};
+  const next = offer.fault === undefined && offer.authority !== authority ? { nextCABundle: offer.authority } : {};
   return { certificate: { authority, ...next, ...(end === undefined ? {} : { notAfter: end.time }) } };
 }

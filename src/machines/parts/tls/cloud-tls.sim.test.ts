@@ -207,7 +207,7 @@ describe('An issuer of cert-manager', () => {
     await startReady({ tls: { enabled: true } });
     const before = pods();
     await secure({ issuerRef });
-    await reports('KindMissing', 'Certificate', 'cert-manager.io/v1');
+    await reports('CRDNotInstalled', 'Certificate', 'cert-manager.io/v1');
     await install(cloud, Certificate);
     await reports('CertificatePending', 'Certificate/c-keystone-issued-tls', 'ClusterIssuer/site');
     const [first, second] = [await anAuthority(), await anAuthority()];

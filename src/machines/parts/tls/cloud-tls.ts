@@ -82,7 +82,7 @@ function signerIn({ issuerRef: issuer, caSecretName: secret }: Signer): Signer |
  */
 function trustOf(apis: readonly KubeObject[], before: string | undefined) {
   const signing = bundleOf(...apis.map((api) => certificateOf(api)?.authority));
-  const coming = bundleOf(...apis.map((api) => certificateOf(api)?.nextAuthority));
+  const coming = bundleOf(...apis.map((api) => certificateOf(api)?.nextCABundle));
   const isTrusted = apis.every((api) => {
     const { caBundle, nextCABundle } = securedOf(api).tls ?? {};
     return isReadyNow(api) && without(coming, bundleOf(caBundle, nextCABundle)) === '';

@@ -148,7 +148,7 @@ function faultOf(
   const secret = secretOf(scope, name);
   if (secret === undefined) {
     if (scope.lookup.isUnread(Builtin.Secret, { namespace: scope.namespace, name }))
-      return { reason: 'SecretUnread', message: `${at}, was not read yet, or may not be`, by };
+      return { reason: 'SecretUnreadable', message: `${at}, was not read yet, or may not be`, by };
     return { reason: 'SecretNotFound', message: `${at}, does not exist`, by };
   }
   const invalid = (why: string): Fault => ({
