@@ -1,4 +1,4 @@
-# The openstack client, for the cloud `cloud`: docs/use-your-cloud.md tells how it gets its clouds.yaml
+# The openstack client, for the cloud `cloud`: docs/tutorials/launch-an-instance.md tells how it gets its clouds.yaml
 apiVersion: v1
 kind: Pod
 metadata:

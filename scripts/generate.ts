@@ -87,10 +87,10 @@ files.set(
     data: Object.fromEntries(customizations),
   }),
 );
-files.set('docs/kinds.md', referenceFor(kinds));
-files.set('docs/troubleshooting.md', troubleshooting());
-files.set('docs/cli.md', await renderCliReference());
-files.set('docs/reach.md', reachFor(kinds));
+files.set('docs/reference/crds.md', referenceFor(kinds));
+files.set('docs/troubleshooting/condition-reasons.md', troubleshooting());
+files.set('docs/reference/cli.md', await renderCliReference());
+files.set('docs/reference/ports.md', reachFor(kinds));
 for (const kind of kinds) {
   const graph = graphOf(kind);
   const path = `visualizations/${kind.declaration.kind.toLowerCase()}`;

@@ -10,7 +10,7 @@ imagePullSecrets: []
 
 # One leads, the others have their caches warm and take over.
 replicas: 2
-# MiB. Half of the limit is for objects of JavaScript; docs/sizing.md says how much a cloud takes.
+# MiB. Half of the limit is for objects of JavaScript; docs/configure/resources.md says how much a cloud takes.
 memory:
   request: 128
   limit: 384

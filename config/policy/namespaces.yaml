@@ -1,6 +1,6 @@
 # Pods look for a Service as mariadb.a.svc, and their resolver tries that first with the ends that Kubernetes gives it. With
 # .svc.cluster.local it is the Pod `mariadb` of a Service `a` in a namespace `svc`: whoever had that namespace would be sent
-# the passwords of every cloud, and much else that is meant for others. docs/namespaces.md says why it is this name alone.
+# the passwords of every cloud, and much else that is meant for others. docs/installation/namespace-scoped.md says why it is this name alone.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

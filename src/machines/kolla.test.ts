@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { applicationsOf, filesOf, rendered, type Rendered } from '../../test/support/rendered.ts';
 import { venv } from './parts/pods/program.ts';
 
-/** What docs/kolla.md says of an image. */
+/** What docs/reference/image-requirements.md says of an image. */
 interface Facts {
   readonly uid: number;
   readonly programs: readonly string[];
@@ -13,7 +13,7 @@ interface Facts {
 
 /** The rows of its table: image → uid, programs, ports. */
 async function documented(): Promise<Map<string, Facts>> {
-  const text = await readFile('docs/kolla.md', 'utf8');
+  const text = await readFile('docs/reference/image-requirements.md', 'utf8');
   const rows = text.matchAll(/^\| `([a-z-]+)` +\| (\d+) +\| (.+?) +\| (.*?) *\|$/gm);
   const numbers = (list: string): number[] => (list.match(/\d+/g) ?? []).map(Number);
   return new Map(
@@ -112,7 +112,7 @@ describe('every Pod of every kind', () => {
   let all: Rendered;
   beforeAll(async () => void (all = await rendered()));
 
-  it('has the uid, a program and the ports that docs/kolla.md gives for its image, and no row there is for nothing', async () => {
+  it('has the uid, a program and the ports that docs/reference/image-requirements.md gives for its image, and no row there is for nothing', async () => {
     const facts = await documented();
     const { pods } = all;
     const used = new Map<string, { programs: Set<string>; ports: Set<number> }>();
@@ -139,14 +139,14 @@ describe('every Pod of every kind', () => {
   });
 
   it('runs an image that the list for sites without the Internet has', async () => {
-    const [, list = ''] = /for name in ([^;]+);/.exec(await readFile('docs/images.md', 'utf8')) ?? [];
-    const rows = (await readFile('docs/kolla.md', 'utf8')).matchAll(/^\| `([a-z-]+)` +\|/gm);
+    const [, list = ''] = /for name in ([^;]+);/.exec(await readFile('docs/installation/air-gapped.md', 'utf8')) ?? [];
+    const rows = (await readFile('docs/reference/image-requirements.md', 'utf8')).matchAll(/^\| `([a-z-]+)` +\|/gm);
     expect(new Set(list.match(/[a-z-]+/g))).toEqual(new Set([...rows].map(([, image]) => image)));
   });
 
   // detects-mutation: db-sync-without-config
   it('has every file below /etc that its commands, or the files they read, name: mounted, or in the image', async () => {
-    const inImages = await readFile('docs/kolla.md', 'utf8');
+    const inImages = await readFile('docs/reference/image-requirements.md', 'utf8');
     const isThere = (path: string, files: Map<string, string>) => files.has(path) || inImages.includes(`\`${path}\``);
     const missing = all.pods.flatMap(([name, pod]) =>
       pod.containers.flatMap((container) => {
@@ -259,8 +259,8 @@ describe('every Pod of every kind', () => {
     expect(wrong).toEqual([]);
   });
 
-  it('loads only modules that docs/kolla.md has', async () => {
-    const inImages = await readFile('docs/kolla.md', 'utf8');
+  it('loads only modules that docs/reference/image-requirements.md has', async () => {
+    const inImages = await readFile('docs/reference/image-requirements.md', 'utf8');
     const modules = applicationsOf(all).map((application) => application.split(':')[0]);
     expect(modules.length).toBeGreaterThan(5);
     expect(modules.filter((module) => !inImages.includes(`\`${module}\``))).toEqual([]);

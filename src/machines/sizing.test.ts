@@ -33,12 +33,12 @@ async function asked(): Promise<Row[]> {
   });
 }
 
-it('the smallest cloud asks for at most 2 CPU and 4 GiB, as docs/sizing.md has it', async () => {
+it('the smallest cloud asks for at most 2 CPU and 4 GiB, as docs/configure/resources.md has it', async () => {
   const rows = await asked();
   const sum = (of: 'cpu' | 'memory'): number => rows.reduce((all, row) => all + (quantityValue(row[of]) ?? NaN), 0);
   expect(sum('cpu')).toBeLessThanOrEqual(2);
   expect(sum('memory')).toBeLessThanOrEqual(4 * 2 ** 30);
-  const text = await readFile('docs/sizing.md', 'utf8');
+  const text = await readFile('docs/configure/resources.md', 'utf8');
   const documented = [...text.matchAll(/^\| `([a-z-]+)` +\| (\w+) +\| (\w+) +\|/gm)].map(
     ([, container = '', cpu = '', memory = '']) => ({ container, cpu, memory }),
   );

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { isReady, testCloud } from '../../test/support/cloud.ts';
 
 const kinds = ['MariaDB', 'Memcached', 'Keystone'];
-const faults = [...readFileSync('docs/faults.md', 'utf8').matchAll(/^\| `([^`]+)` +\| \w+ +\|/gm)].map(
+const faults = [...readFileSync('docs/reference/faults.md', 'utf8').matchAll(/^\| `([^`]+)` +\| \w+ +\|/gm)].map(
   ([, name = '']) => name,
 );
 

@@ -6,7 +6,7 @@ import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { startHttp } from './http/server.ts';
 import { definition, deployment, job, object, statefulSet, template, testApi, testWorld } from './test-world.ts';
 
-/** What a real cluster does and the sandbox refuses, as docs/sandbox.md lists it, and an object that asks for it. */
+/** What a real cluster does and the sandbox refuses, as docs/reference/sandbox.md lists it, and an object that asks for it. */
 const refused: readonly [what: string, type: ResourceType, ...objects: KubeObject[]][] = [
   [
     'Services of type `ExternalName`',
@@ -146,8 +146,8 @@ it.each(unanswered)('refuses %s', async (_what, method, path, status, contentTyp
   }
 });
 
-it('refuses what docs/sandbox.md lists, and lists no more', () => {
-  const page = readFileSync(new URL('../../docs/sandbox.md', import.meta.url), 'utf8');
+it('refuses what docs/reference/sandbox.md lists, and lists no more', () => {
+  const page = readFileSync(new URL('../../docs/reference/sandbox.md', import.meta.url), 'utf8');
   const [, list = ''] = /<!-- refused -->\n+([\s\S]*?)\n+<!-- end -->/.exec(page) ?? [];
   expect(list.split('\n')).toEqual([...refused, ...unanswered].map(([what]) => `- ${what}`));
 });

@@ -13,7 +13,7 @@ const namespace = `alone-${process.pid}`;
 const account = `system:serviceaccount:${namespace}:openstack-operator`;
 let bench: Awaited<ReturnType<typeof apiBench>>;
 
-/** As docs/namespaces.md says it: a kustomization with the name of the namespace, and nothing else. */
+/** As docs/installation/namespace-scoped.md says it: a kustomization with the name of the namespace, and nothing else. */
 function install(): void {
   const folder = mkdtempSync(join(tmpdir(), 'namespaced-'));
   const resources = [relative(folder, resolve('config/namespaced'))];

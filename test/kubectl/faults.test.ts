@@ -3,8 +3,8 @@ import { expect, it } from 'vitest';
 import { isNightly } from '../support/tier.ts';
 import { Sandbox } from './sandbox.ts';
 
-/** The first table of docs/faults.md. An object name that ends in `…` is a prefix. */
-const table = readFileSync('docs/faults.md', 'utf8');
+/** The first table of docs/reference/faults.md. An object name that ends in `…` is a prefix. */
+const table = readFileSync('docs/reference/faults.md', 'utf8');
 const visible = [...table.matchAll(/^\| `([^`]+)` +\| (\w+) +\| `(\w+)` +\| `([^`…]+)…?` +\|(.*)\|$/gm)].map(
   ([, fault = '', kind = '', reason = '', object = '', data = '']) => ({
     fault,

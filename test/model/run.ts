@@ -1,5 +1,5 @@
 /**
- * Replays the model tests of some kinds, and updates visualizations/coverage.json. See docs/model-testing.md.
+ * Replays the model tests of some kinds, and updates visualizations/coverage.json. See docs/contributing/model-testing.md.
  *
  * Usage: npx node test/model/run.ts [KIND...] [--arrows] [--every N] [--members] [--real] [--verbose] [--write]
  */

@@ -20,7 +20,7 @@ interface Standing {
 /** What a deletion leaves of a cloud, besides the resources themselves. */
 type Fate = 'all' | 'data' | 'nothing';
 
-/** A row of the table in docs/deletion.md: how something is deleted, what is left by each policy, and what is cleaned up. */
+/** A row of the table in docs/concepts/deletion.md: how something is deleted, what is left by each policy, and what is cleaned up. */
 interface Row {
   readonly how: string;
   readonly act: (it: Scene) => Promise<void>;
@@ -93,7 +93,7 @@ const global: readonly Row[] = [
     drops: { Retain: false, Delete: false },
   },
   {
-    how: 'in the order of docs/deletion.md, the operator and its CRDs after them',
+    how: 'in the order of docs/concepts/deletion.md, the operator and its CRDs after them',
     act: async (it) => {
       await uninstall(it, '--all-namespaces');
       await it.bench.removeOperator();

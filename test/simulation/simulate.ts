@@ -1,4 +1,4 @@
-/** Replays a simulation run, or runs more of a campaign than the test tiers do. See docs/simulation.md. */
+/** Replays a simulation run, or runs more of a campaign than the test tiers do. See docs/contributing/simulation.md. */
 import { parseArgs } from 'node:util';
 import { campaigns, type CampaignName } from './campaigns.ts';
 import { injectedBugs } from './injected-bugs/search.ts';

@@ -61,7 +61,7 @@ async function backup(context: CommandContext): Promise<number> {
   cli.complain(
     plain(
       `Backed up all databases of MariaDB/${name} as of ${at}.\n` +
-        `The dump does not contain encryption keys. Also back up the Secrets in namespace ${namespace}. See docs/backup.md.\n`,
+        `The dump does not contain encryption keys. Also back up the Secrets in namespace ${namespace}. See docs/operate/backup.md.\n`,
     ),
   );
   return ExitCode.success;

@@ -69,7 +69,7 @@ async function cloudsYaml(context: CommandContext, isInternal: boolean): Promise
   if (publicUrl === undefined)
     cli.complain(
       plain(
-        `Note: ${url} is reachable only from inside the cluster. To run the client in a Pod, see docs/use-your-cloud.md.\n`,
+        `Note: ${url} is reachable only from inside the cluster. To run the client in a Pod, see docs/tutorials/launch-an-instance.md.\n`,
       ),
     );
   return ExitCode.success;

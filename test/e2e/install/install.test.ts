@@ -6,11 +6,11 @@ import { get, kubectl, list, within } from '../support/kubectl.ts';
 import { linesOf, newReader, type Reader } from '../support/reader.ts';
 
 const namespace = 'installed';
-const install = linesOf('docs/install.md');
+const install = linesOf('docs/installation/install.md');
 let reader: Reader;
 let before: ReadonlySet<string>;
 
-/** docs/install.md and the end of docs/deletion.md, as they stand. */
+/** docs/installation/install.md and the end of docs/concepts/deletion.md, as they stand. */
 describe('a newcomer types the lines of the page', () => {
   beforeAll(async () => {
     await uninstall();
@@ -55,7 +55,7 @@ describe('a newcomer types the lines of the page', () => {
   });
 
   it('and ends all of it: what is left is what the page says', async () => {
-    for (const { text } of linesOf('docs/deletion.md').filter(({ under }) => under === 'Uninstalling'))
+    for (const { text } of linesOf('docs/concepts/deletion.md').filter(({ under }) => under === 'Uninstalling'))
       await reader.type(text);
     const left = [...(await everything())].filter((each) => !before.has(each));
     const madeByKubernetes = ['ConfigMap kube-root-ca.crt', 'ServiceAccount default'];

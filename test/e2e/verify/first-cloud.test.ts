@@ -16,10 +16,10 @@ it('from nothing to a cloud that is verified, used, broken, mended and taken awa
   onTestFailed,
 }) => {
   onTestFailed(async () => console.log(await dump(['openstack'])), 120_000);
-  const install = linesOf('docs/install.md').filter(({ under }) => under === 'Installing the operator');
-  const first = linesOf('docs/first-cloud.md');
+  const install = linesOf('docs/installation/install.md').filter(({ under }) => under === 'Installing the operator');
+  const first = linesOf('docs/tutorials/first-control-plane.md');
   const end = first.findIndex(({ under }) => under === 'Break it');
-  const use = linesOf('docs/use-your-cloud.md');
+  const use = linesOf('docs/tutorials/launch-an-instance.md');
   const start = Date.now();
   for (const { text } of [...install, ...first.slice(0, end), ...use, ...first.slice(end)]) {
     if (text.includes(' why ')) {

@@ -27,7 +27,7 @@ const renewal: Remedy = {
   about:
     'If the message names a Pod, resume or repair its resource so that the CA rollover can continue. Otherwise, check why the issuer does not renew the certificate, or store a new CA in its Secret.',
   commands: [issuers, edit],
-  more: 'tls.md',
+  more: 'secure/tls.md',
 };
 const image: Remedy = {
   about: 'The image cannot be fetched: see to its name, the pull Secret, and whether the registry answers.',
@@ -89,41 +89,41 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     about:
       'A DaemonSet Pod does not terminate and blocks the rollout. Its replacement can start only on the same node. If the node is Ready, check the finalizers of the Pod and the kubelet log. If the node is permanently lost, evacuate its instances and delete the Node.',
     commands: ['kubectl get nodes', describe],
-    more: 'nodes.md#unreachable-nodes',
+    more: 'configure/nodes.md#unreachable-nodes',
   },
   NodeUnreachable: {
     isForPeople: true,
     about:
       'A node is unreachable. Rollouts skip it, and it is updated when it returns. If it stays down, evacuate its instances. To remove it permanently, delete the Node.',
     commands: ['kubectl get nodes'],
-    more: 'nodes.md#unreachable-nodes',
+    more: 'configure/nodes.md#unreachable-nodes',
   },
   NetworkLabelMissing: {
     isForPeople: true,
     about:
       'A compute node does not run the OVN agents, so its instances cannot get a port. Add the network label that the message names.',
     commands: ['kubectl get nodes -L openstack.k8s.io/compute,openstack.k8s.io/network'],
-    more: 'nodes.md',
+    more: 'configure/nodes.md',
   },
   RolloutBlocked: {
     about:
       'A requested rotation has not started, because some Pods could not receive the new credential. It starts automatically when the resources that use the credential are Ready. To start it regardless, repeat the rotate command with --force.',
     commands: ['kubectl openstack why -n $NS'],
-    more: 'nodes.md#rotate-credentials',
+    more: 'configure/nodes.md#rotate-credentials',
   },
   TooManyUnreachableNodes: {
     isForPeople: true,
     about:
       'More than half of the nodes are unreachable, so the rollout has stopped. Check whether the change caused this. Restore or delete the nodes, or raise nodeRollout.maxUnavailable above their number.',
     commands: ['kubectl get nodes', edit],
-    more: 'nodes.md#unreachable-nodes',
+    more: 'configure/nodes.md#unreachable-nodes',
   },
   MemberMissing: {
     isForPeople: true,
     about:
       'Bring its node back. Only where that is gone for good, delete the Node, and claim and Pod of the member: what only it had is lost. One that is merely out of sight may still be written to.',
     commands: ['kubectl get nodes', describe],
-    more: 'availability.md#when-they-do-not-come-back',
+    more: 'configure/high-availability.md#when-they-do-not-come-back',
   },
   FailedCreate: {
     isForPeople: true,
@@ -138,35 +138,35 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     about:
       'The cluster has no such kind of object: install what brings it, such as Gateway API or cert-manager, or ask for what goes without. It is looked for twice a minute.',
     commands: ['kubectl api-resources', edit],
-    more: 'public-endpoints.md',
+    more: 'configure/expose-apis.md',
   },
   RouteNotAccepted: {
     about:
       'Users are not let in by this route yet: the sentence says why. Its Gateway has to be there, with a controller, and a listener that allows routes of this namespace and has these hosts.',
     commands: [describe, 'kubectl get gateways -A', edit],
-    more: 'public-endpoints.md',
+    more: 'configure/expose-apis.md',
   },
   AddressPending: {
     about:
       'The Service or Ingress has no external address. A Service needs a load balancer implementation, such as MetalLB. An Ingress needs a controller for its class.',
     commands: [describe, edit],
-    more: 'public-endpoints.md',
+    more: 'configure/expose-apis.md',
   },
   BackendUnavailable: {
     about: 'The public endpoint cannot reach its API. This is expected while the API starts or changes its TLS mode.',
     commands: [describe],
-    more: 'public-endpoints.md',
+    more: 'configure/expose-apis.md',
   },
   IngressCertificateMissing: {
     about: 'The TLS Secret of the Ingress does not exist. Create it, or check why cert-manager has not issued it.',
     commands: [describe, edit],
-    more: 'public-endpoints.md',
+    more: 'configure/expose-apis.md',
   },
   PolicyNotAccepted: {
     about:
       'The gateway does not say that it calls the API by TLS. Where it knows no BackendTLSPolicy, write `backendTLS: false` beside its name.',
     commands: [describe, edit],
-    more: 'tls.md',
+    more: 'secure/tls.md',
   },
   IPv6Unsupported: {
     isForPeople: true,
@@ -178,14 +178,14 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   CertificatePending: {
     about: 'The issuer has not signed yet. Where that lasts: it has to be there and Ready, and the request approved.',
     commands: [describe, issuers],
-    more: 'tls.md',
+    more: 'secure/tls.md',
   },
   CertificateInvalid: {
     isForPeople: true,
     about:
       'No client would take this certificate, so no Pod gets it: mend what the sentence says, or name another who signs.',
     commands: [describe, edit],
-    more: 'tls.md',
+    more: 'secure/tls.md',
   },
   CertificateExpired: renewal,
   RenewalOverdue: renewal,
@@ -221,19 +221,19 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     isForPeople: true,
     about: 'Take an image that the operator was installed to run, or have whoever installed it allow this one.',
     commands: [edit],
-    more: 'images.md',
+    more: 'installation/air-gapped.md',
   },
   ClusteringRequired: {
     isForPeople: true,
     about: 'Its data is that of a cluster, which stays one: write so in the spec, as it was before.',
     commands: [edit],
-    more: 'availability.md',
+    more: 'configure/high-availability.md',
   },
   IncompatibleRelease: {
     isForPeople: true,
     about:
       'The release is unknown, older than the data or too far ahead of it, or the previous upgrade has not completed. Set the release that the message names.',
-    more: 'upgrade.md',
+    more: 'operate/upgrade.md',
     commands: [edit],
   },
   DependencyNotReady: {
@@ -305,7 +305,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     about:
       'The volume is not the one with the data. Put the data back, then say so by the annotation `accept-data` that the sentence quotes. With `=empty` all begins anew, and what was there is given up.',
     commands: [explained],
-    more: 'backup.md',
+    more: 'operate/backup.md',
   },
   VolumeReplaced: {
     isForPeople: true,
@@ -335,7 +335,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     about:
       'Whether parts of it may have root on nodes is said by its namespace, which the operator may not read: let it.',
     commands: ['kubectl apply -f config/namespaced/reader.yaml'],
-    more: 'namespaces.md#what-it-goes-without',
+    more: 'installation/namespace-scoped.md#what-it-goes-without',
   },
 
   // Objects that somebody else writes, too
@@ -344,14 +344,14 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     about:
       'Something of somebody else has the name: see what it is, then have it taken over, or rename one of the two.',
     commands: ['kubectl openstack adopt -n $NS $RESOURCE'],
-    more: 'deletion.md#adopting',
+    more: 'concepts/deletion.md#adopting',
   },
   Overridden: {
     isForPeople: true,
     about:
       'Somebody or a policy changes it back each time: write the value that is quoted in the resource, or stop them.',
     commands: ['kubectl -n $NS get $OBJECT -o yaml --show-managed-fields'],
-    more: 'images.md#mirrors',
+    more: 'installation/air-gapped.md#mirrors',
   },
   TooLarge: {
     isForPeople: true,
@@ -362,7 +362,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     about:
       'The resource is being deleted, but another resource refers to it. Delete the other resource or change its reference. A deletion cannot be canceled: to keep the resource and its data, delete it again with `--cascade=orphan` and then reapply it.',
     commands: ['kubectl -n $NS get $OBJECT'],
-    more: 'deletion.md',
+    more: 'concepts/deletion.md',
   },
 
   // The API server

@@ -46,7 +46,7 @@ export interface Program {
   /** Seconds between SIGTERM and SIGKILL. */
   readonly grace?: number;
   readonly placement?: Placement;
-  /** What it needs at rest, where that is not what most need; measured, see docs/sizing.md. */
+  /** What it needs at rest, where that is not what most need; measured, see docs/configure/resources.md. */
   readonly requests?: Partial<Requests>;
 }
 
