@@ -61,7 +61,7 @@ const SCALARS: Readonly<Record<string, string>> = {
   'types.NodeName': 'string',
 };
 /** Messages whose JSON is no object: the decoder knows them. */
-const OWN = new Set(['Wait', 'MicroTime', 'Duration', 'Quantity', 'IntOrString', 'RawExtension', 'FieldsV1']);
+const OWN = new Set(['Time', 'MicroTime', 'Duration', 'Quantity', 'IntOrString', 'RawExtension', 'FieldsV1']);
 
 const lines = new Map<string, string>();
 
