@@ -106,7 +106,10 @@ function clusters(by: string, cluster: string): Pick<Own, 'mistakes' | 'takes'> 
 const spread = choice('spread', ['Required', 'Preferred']);
 
 export const ownOf: Readonly<Record<string, Own>> = {
-  MariaDB: { fields: storedBy('galeraEnabled'), ...clusters('galeraEnabled', 'a Galera cluster') },
+  MariaDB: {
+    fields: { ...storedBy('galeraEnabled'), backupMaxAgeHours: count('backupMaxAgeHours', 8760, 1) },
+    ...clusters('galeraEnabled', 'a Galera cluster'),
+  },
   RabbitMQ: {
     fields: storedBy('clusterEnabled'),
     ...clusters('clusterEnabled', 'a cluster of brokers'),
@@ -123,6 +126,7 @@ export const ownOf: Readonly<Record<string, Own>> = {
       dbStorage: storage('dbStorage'),
       enableRaftClustering: lasting('enableRaftClustering'),
       spread,
+      openVSwitchUpdateStrategy: choice('openVSwitchUpdateStrategy', ['RollingUpdate', 'OnDelete']),
       sharedWithCNI: flag('sharedWithCNI'),
       externalNorthboundDB: never(
         text('externalNorthboundDB', 255, ['', 'ovn.example.com', 'udp:ovn:6641', 'tcp:'], {}),
