@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
 import { nameRuleFor } from '../../parts/spec.ts';
-import { OF_ANOTHER, type Column, type Kind, type Rule } from '../kind.ts';
+import { OF_ANOTHER, type Column, type Kind } from '../kind.ts';
 import { GROUP, VERSION } from '../resource.ts';
 import { needs } from '../status/needs.ts';
 
