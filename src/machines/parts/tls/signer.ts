@@ -167,9 +167,7 @@ function faultOf(
     );
   }
   if (unfit !== undefined && isNotPem('ca.crt') && secret.certificates.authorities.length === 0)
-    return invalid(
-      "the key 'ca.crt' holds no certificates in PEM format; replace it, or specify a Secret with the CA in tls.caSecretName",
-    );
+    return invalid(`the key 'ca.crt' holds no certificates in PEM format; ${unfit}`);
   const end = endOf(chain, lifetimeOf(scope));
   if (end !== undefined && end.at <= scope.now)
     return { reason: 'CertificateExpired', message: `${at}: ${end.of} has ended at ${end.time}`, by, stalled: true };
