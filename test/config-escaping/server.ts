@@ -24,6 +24,7 @@ export class Server {
     server.#port = port;
     await close();
     for (const folder of ['etc', 'lib', 'run']) mkdirSync(join(server.folder, folder));
+    server.write('database.crt', serverCertificate['ca.crt']);
     await server.restart(password, more);
     return server;
   }
@@ -31,7 +32,9 @@ export class Server {
   /** Where things of the containers lie here. */
   readonly place: Place = (text) =>
     text
-      .replaceAll(/\/etc\/(mariadb|database)/g, join(this.folder, 'etc'))
+      // Clients connect to 127.0.0.1, which the certificate does not name.
+      .replaceAll('?ssl_ca=', '?ssl_check_hostname=false&ssl_ca=')
+      .replaceAll(/\/etc\/(mariadb|database|openstack)/g, join(this.folder, 'etc'))
       .replaceAll('/var/lib/mysql', join(this.folder, 'lib'))
       .replaceAll('/run/mysqld', join(this.folder, 'run'))
       .replaceAll("'mysql'@", `'${userInfo().username}'@`)
