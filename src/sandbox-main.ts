@@ -60,8 +60,8 @@ export async function runInSandbox(options: SandboxRun): Promise<number> {
     try {
       const kubeconfig = join(folder, 'kubeconfig');
       writeFileSync(kubeconfig, kubeconfigFor(api.url), { mode: 0o600 });
-      tell(`a simulated cluster listens on ${api.url}; nothing leaves this machine`);
-      tell(`export KUBECONFIG=${kubeconfig}`);
+      tell(`Started a simulated Kubernetes cluster at ${api.url} (local access only)`);
+      process.stdout.write(usageHint(kubeconfig));
       const wanted = await furnish(world, options, resources);
       const done = new AbortController();
       const life = showLife(world, done.signal);
@@ -93,15 +93,15 @@ export async function runInSandbox(options: SandboxRun): Promise<number> {
           if (to !== 'Degraded') say(`${cr.kind}/${cr.metadata.name}  ${from} → ${to}: ${why}`);
         },
         onUp: (url) => {
-          tell(`see it live on ${url}`);
+          tell(`Web UI: ${url}`);
           applyAll(world, wanted, say).then(
             () =>
               whenReady(world, wanted, () => {
                 const count = options.kinds.flatMap(({ type }) => world.api.store.list(type)).length;
                 say(
-                  `${count === 1 ? 'the one resource is' : `all ${count} resources are`} Ready${options.once ? '' : '; Ctrl-C ends it'}`,
+                  `${count === 1 ? 'The resource is' : `All ${count} resources are`} Ready${options.once ? '' : '. Press Ctrl+C to stop the sandbox.'}`,
                 );
-                world.faults.doubts.forEach(say);
+                world.faults.warnings.forEach(say);
                 if (options.once) done.abort();
               }),
             (error: unknown) => {
@@ -122,6 +122,16 @@ export async function runInSandbox(options: SandboxRun): Promise<number> {
     world.stop();
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+/** Commands to paste into another terminal. They have no timestamp prefix, so whole lines can be copied. */
+function usageHint(kubeconfig: string): string {
+  const bin = join(import.meta.dirname, '..', 'bin');
+  const plugin = existsSync(join(bin, 'kubectl-openstack'))
+    ? [`export PATH="${bin}:$PATH"`, `kubectl openstack status -n ${namespace}`]
+    : [];
+  const commands = [`export KUBECONFIG=${kubeconfig}`, `kubectl get openstack -n ${namespace}`, ...plugin];
+  return `\nTo inspect the cluster, run these commands in another terminal:\n\n${commands.map((command) => `  ${command}\n`).join('')}\n`;
 }
 
 /** A Lease, by which who asks knows that the operator is there. Nothing hangs on it: a computer may sleep for a night. */
@@ -203,7 +213,7 @@ const samples = join(import.meta.dirname, '..', 'samples');
 
 /** As kubectl takes a path: of a folder what its kustomization lists, without one every YAML in it. */
 function filesIn(path: string): string[] {
-  if (!existsSync(path)) throw new Error(`there is no file or folder ${path} (--file, from ${process.cwd()})`);
+  if (!existsSync(path)) throw new Error(`--file: ${path} does not exist (working directory: ${process.cwd()})`);
   if (!statSync(path).isDirectory()) return [path];
   const list = join(path, 'kustomization.yaml');
   if (!existsSync(list)) {
@@ -212,7 +222,8 @@ function filesIn(path: string): string[] {
   }
   const { apiVersion: _, kind: __, resources = [], ...others } = parse(readFileSync(list, 'utf8')) as Kustomization;
   const [other] = Object.keys(others);
-  if (other !== undefined) throw new Error(`${list}: the sandbox reads its resources only, not ${other}`);
+  if (other !== undefined)
+    throw new Error(`${list}: the sandbox does not support the Kustomize field '${other}'. Use only 'resources'`);
   return resources.flatMap((resource) => filesIn(join(path, resource)));
 }
 
@@ -232,7 +243,7 @@ function read(files: readonly string[]): KubeObject[] {
       const { kind, items, metadata } = object as Partial<KubeObject> & { items?: readonly KubeObject[] };
       if (kind !== 'List' && (kind === undefined || metadata?.name === undefined))
         throw new Error(
-          `${file}: no object of Kubernetes: it needs apiVersion, kind and metadata.name, as samples/ have`,
+          `${file}: not a Kubernetes manifest. Each object must have apiVersion, kind and metadata.name. See samples/ for examples`,
         );
       return kind === 'List' ? (items ?? []) : [object as KubeObject];
     }),
@@ -245,7 +256,7 @@ function typed(kinds: readonly Kind[], object: KubeObject): Wanted {
   if (type === undefined) {
     const known = types.map((one) => `${one.kind} (${apiVersionOf(one)})`).join(', ');
     throw new Error(
-      `${object.kind}/${object.metadata.name}: the sandbox has no kind ${object.kind} in ${object.apiVersion}; it has ${known}`,
+      `${object.kind}/${object.metadata.name}: the sandbox does not support the kind ${object.kind} in ${object.apiVersion}. Supported kinds: ${known}`,
     );
   }
   const metadata = type.namespaced

@@ -143,11 +143,11 @@ function changeOf({ cr, summary }: Entry, all: readonly Entry[]): Why['changed']
   const change = isRotation ? { ...rotation, what: 'rotation' as const } : spec && { ...spec, what: 'spec' as const };
   // The server notes seconds.
   if (change === undefined || Date.parse(change.at) <= lastReady(cr)) return undefined;
-  const { madeBy, namespace } = summary;
-  if (madeBy === undefined || isRotation) return change;
-  const maker = beside(all, namespace, madeBy);
+  const { owner, namespace } = summary;
+  if (owner === undefined || isRotation) return change;
+  const maker = beside(all, namespace, owner);
   const by = maker && lastChange(maker.cr)?.by;
-  return { ...change, by: `${by === undefined ? '' : `${by} in `}${madeBy.kind}/${madeBy.name}` };
+  return { ...change, by: `${by === undefined ? '' : `${by} in `}${owner.kind}/${owner.name}` };
 }
 
 /** When it was last found Ready; its machine passes through that state on its way to Degraded, too. */
@@ -183,7 +183,7 @@ export interface Trace {
   readonly again?: boolean;
   readonly uses: readonly Trace[];
   /** Where no resource below it holds it: the object that does, as Kind/name. */
-  readonly heldBy?: string;
+  readonly blockedBy?: string;
 }
 
 /** All that the resource itself is made of and built on; further below only what is not Ready, and each once. */
@@ -214,7 +214,7 @@ function traced(entry: Entry, all: readonly Entry[], seen: Set<Entry>): Trace {
     exists: true,
     ...(isAgain ? { again: true } : {}),
     uses,
-    ...(object === undefined || isBelow ? {} : { heldBy: `${object.kind}/${object.name}` }),
+    ...(object === undefined || isBelow ? {} : { blockedBy: `${object.kind}/${object.name}` }),
   };
 }
 

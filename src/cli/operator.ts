@@ -64,7 +64,10 @@ function isFresh({ spec = {} }: Lease, now: number): boolean {
 /** Why no operator speaks, and what to do, as far as its Deployment tells. */
 export async function remedyOf(client: KubeClient, namespace: string): Promise<Advice> {
   const logs = `kubectl -n ${namespace} logs deployment/${home} --tail=50`;
-  const lead = { about: 'The operator Pods are running, but none is the leader. Check their logs.', commands: [logs] };
+  const lead = {
+    description: 'The operator Pods are running, but none is the leader. Check their logs.',
+    commands: [logs],
+  };
   return (await lackOf(client, namespace)) ?? lead;
 }
 
@@ -75,14 +78,14 @@ export async function lackOf(client: KubeClient, namespace: string): Promise<Adv
     const { spec, status } = await client.get<Workload>(Builtin.Deployment, { namespace, name: home });
     if (spec?.replicas === 0) {
       const start = `kubectl -n ${namespace} scale deployment/${home} --replicas=2`;
-      return { about: 'The operator is scaled to zero. Scale it up.', commands: [start] };
+      return { description: 'The operator is scaled to zero. Scale it up.', commands: [start] };
     }
     const isUp = (status?.readyReplicas ?? 0) > 0;
-    return isUp ? undefined : { about: 'No operator Pod is ready. Inspect the Pods.', commands: look };
+    return isUp ? undefined : { description: 'No operator Pod is ready. Inspect the Pods.', commands: look };
   } catch (error) {
     if (isApiError(error, 'NotFound')) {
-      const about = `Deployment/${home} does not exist in namespace ${namespace}. Install the operator.`;
-      return { about, commands: ['kubectl apply -k config/'] };
+      const description = `Deployment/${home} does not exist in namespace ${namespace}. Install the operator.`;
+      return { description, commands: ['kubectl apply -k config/'] };
     }
     if (isApiError(error, 'Forbidden')) return undefined;
     throw error;

@@ -76,7 +76,7 @@ export async function reportOf(client: KubeClient, namespace: string, object: Re
     ...(end === undefined
       ? {}
       : { ended: { at: end.finishedAt ?? '', exitCode: end.exitCode ?? 0, reason: end.reason ?? '' } }),
-    ...(probe === undefined ? {} : { probe: { at: probe.at, message: probe.note, count: probe.count } }),
+    ...(probe === undefined ? {} : { probe: { at: probe.at, message: probe.message, count: probe.count } }),
     ...(lostNode === undefined ? {} : { lostNode }),
   };
 }

@@ -147,7 +147,7 @@ function restOf({ cause, root, pod, blocks, similar, advice, ...why }: Why, now:
   const todo =
     advice === undefined
       ? ''
-      : [`Suggested action: ${advice.about}`, ...advice.commands.map((line) => `  ${line}`)].join('\n');
+      : [`Suggested action: ${advice.description}`, ...advice.commands.map((line) => `  ${line}`)].join('\n');
   return [told, todo].filter((part) => part !== '').join('\n');
 }
 
@@ -202,7 +202,7 @@ export function silenceText(pulse: Pulse, advice: Advice, now: number): string {
   return plain(
     [
       `Warning: ${says}`,
-      `  Suggested action: ${advice.about}`,
+      `  Suggested action: ${advice.description}`,
       ...advice.commands.map((line) => `    ${line}`),
       '',
       '',
@@ -211,7 +211,7 @@ export function silenceText(pulse: Pulse, advice: Advice, now: number): string {
 }
 
 export function traceText(trace: Trace, indent = ''): string {
-  const { kind, name, health, state, waitingFor, uses, heldBy } = trace;
+  const { kind, name, health, state, waitingFor, uses, blockedBy } = trace;
   const inner = `${indent}   `;
   const says = waitingFor === undefined ? '' : `  ${waitingFor}`;
   const glyph = glyphs[(health ?? 'failed') as Health];
@@ -225,7 +225,7 @@ export function traceText(trace: Trace, indent = ''): string {
     const title = begins ? `${inner}${used.step}\n` : '';
     return `${title}${traceText(used, used.step === undefined ? inner : `${inner}   `)}`;
   });
-  const held = heldBy === undefined ? '' : `${inner}${glyph} ${plain(heldBy)}\n`;
+  const held = blockedBy === undefined ? '' : `${inner}${glyph} ${plain(blockedBy)}\n`;
   return `${indent}${plain(head)}\n${lines.join('')}${held}`;
 }
 
@@ -248,7 +248,7 @@ export function historyText(
         'TO',
         'CAUSE',
       ],
-      ...history.map(({ at, namespace, kind, name, from, to, why, outage, heldUp = [] }) => [
+      ...history.map(({ at, namespace, kind, name, from, to, why, outage, blocked = [] }) => [
         at.replace(/\.\d+Z$/, 'Z'),
         ...(hasOutage ? [outage === undefined ? '' : endOf(outage, now)] : []),
         ...(withNamespace ? [namespace] : []),
@@ -259,7 +259,7 @@ export function historyText(
           ...(outage?.remainedAvailable === true ? ['remained available'] : []),
           ...(outage?.count === undefined ? [] : [`${outage.count} times`]),
           why,
-          ...(heldUp.length === 0 ? [] : [`blocked ${heldUp.join(', ')}`]),
+          ...(blocked.length === 0 ? [] : [`blocked ${blocked.join(', ')}`]),
         ].join('; '),
       ]),
     ],

@@ -14,13 +14,13 @@ const refused: readonly [what: string, type: ResourceType, ...objects: KubeObjec
     object(Builtin.Service, 'a', { spec: { type: 'ExternalName' } }),
   ],
   [
-    '`paused` and `minReadySeconds` of workloads',
+    'The workload fields `paused` and `minReadySeconds`',
     Builtin.Deployment,
     deployment('a', { paused: true }),
     deployment('a', { minReadySeconds: 5 }),
   ],
   [
-    'StatefulSets that are neither `OrderedReady` nor replaced by hand (`OnDelete`), have a `partition`, or delete their claims',
+    'StatefulSets with `Parallel` Pod management and rolling updates, a `partition`, custom `ordinals`, or automatic PVC deletion',
     Builtin.StatefulSet,
     statefulSet('a', { podManagementPolicy: 'Parallel' }),
     statefulSet('a', { updateStrategy: { rollingUpdate: { partition: 1 } } }),
@@ -28,14 +28,14 @@ const refused: readonly [what: string, type: ResourceType, ...objects: KubeObjec
     statefulSet('a', { ordinals: { start: 1 } }),
   ],
   [
-    'DaemonSets with `maxSurge`, `minReadySeconds` or affinity of their own; `kubectl rollout undo`: there are no revisions',
+    'DaemonSets with `maxSurge`, `minReadySeconds` or Pod template affinity',
     Builtin.DaemonSet,
     daemonSet({ updateStrategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } } }),
     daemonSet({ minReadySeconds: 5 }),
     daemonSet({ template: withPod({ affinity: { nodeAffinity: {} } }) }),
   ],
   [
-    'Jobs that are indexed, suspended, restart their containers in place, or have policies for failures and success',
+    'Indexed or suspended Jobs, and Jobs with `restartPolicy: OnFailure`, a `podFailurePolicy` or a `successPolicy`',
     Builtin.Job,
     job('a', { completionMode: 'Indexed', completions: 1 }),
     job('a', { suspend: true }),
@@ -43,14 +43,14 @@ const refused: readonly [what: string, type: ResourceType, ...objects: KubeObjec
     job('a', { successPolicy: { rules: [] } }),
   ],
   [
-    'claims with a source, a selector or a volume by name; StorageClasses that bind late',
+    'PVCs with a `dataSource`, `selector` or `volumeName`, and StorageClasses with `WaitForFirstConsumer` binding',
     Builtin.PersistentVolumeClaim,
     claim({ selector: {} }),
     claim({ dataSource: { kind: 'PersistentVolumeClaim', name: 'b' } }),
     claim({ volumeName: 'pv' }),
   ],
   [
-    'sidecar and ephemeral containers, readiness gates, scheduling gates, resource claims and deadlines of Pods',
+    'Pods with sidecar or ephemeral containers, readiness gates, scheduling gates, resource claims or `activeDeadlineSeconds`',
     Builtin.Deployment,
     deployment('a', {}, withPod({ initContainers: [{ name: 'b', image: 'b:1', restartPolicy: 'Always' }] })),
     deployment('a', {}, withPod({ readinessGates: [{ conditionType: 'x' }] })),
@@ -58,7 +58,7 @@ const refused: readonly [what: string, type: ResourceType, ...objects: KubeObjec
     deployment('a', {}, withPod({ resourceClaims: [{ name: 'x' }] })),
   ],
   [
-    'affinity between Pods that is required, but for Pods of one namespace that keep apart',
+    'Required Pod affinity, and required Pod anti-affinity across namespaces',
     Builtin.Deployment,
     deployment(
       'a',
@@ -73,19 +73,19 @@ const refused: readonly [what: string, type: ResourceType, ...objects: KubeObjec
     ),
   ],
   [
-    'volumes other than Secrets, ConfigMaps, claims, `emptyDir`, `hostPath`, `downwardAPI` and `projected`',
+    'Volume types other than `secret`, `configMap`, `persistentVolumeClaim`, `emptyDir`, `hostPath`, `downwardAPI` and `projected`',
     Builtin.Deployment,
     deployment('a', {}, withPod({ volumes: [{ name: 'v', nfs: { server: 's', path: '/' } }] })),
   ],
   [
-    'schemas with `allOf`, `anyOf`, `oneOf`, `not`, embedded resources, or formats beyond those that our CRDs use',
+    'CRD schemas with `allOf`, `anyOf`, `oneOf`, `not`, embedded resources, or formats that the operator does not use',
     Builtin.CustomResourceDefinition,
     schema({ anyOf: [{ required: ['a'] }] }),
     schema({ 'x-kubernetes-embedded-resource': true }),
     schema({ properties: { a: { type: 'string', format: 'ipv4' } } }),
   ],
   [
-    'CEL beyond the functions that our CRDs use, or with `optionalOldSelf`',
+    'CEL validation rules with `optionalOldSelf`, or with functions that the operator does not use',
     Builtin.CustomResourceDefinition,
     rule({ rule: 'self.a.lowerAscii() == "x"' }),
     rule({ rule: 'true', messageExpression: 'self.a.upperAscii()' }),
@@ -104,28 +104,28 @@ it.each(refused)('refuses %s', (_what, type, ...objects) => {
 /** The same of requests. */
 const unanswered: readonly [what: string, method: string, path: string, status: number, contentType: string][] = [
   [
-    'kinds that no cloud of ours is made of: CronJob, Role, ResourceQuota, PersistentVolume and their like',
+    'Kinds that the operator does not create, such as CronJob, Role, ResourceQuota and PersistentVolume',
     'GET',
     '/apis/batch/v1/namespaces/default/cronjobs/a',
     501,
     '',
   ],
   [
-    'bodies of CBOR, and CustomResourceDefinitions in protobuf',
+    'CBOR request bodies, and CRDs that are sent as protobuf',
     'POST',
     '/api/v1/namespaces/default/configmaps',
     415,
     'application/cbor',
   ],
   [
-    '`kubectl exec`, `attach` and `port-forward`: nothing runs in its Pods',
+    '`kubectl exec`, `kubectl attach` and `kubectl port-forward`',
     'GET',
     '/api/v1/namespaces/default/pods/a/exec',
     501,
     '',
   ],
   [
-    'strategic merge patches with directives that no client of ours sends',
+    'Strategic merge patch directives that kubectl does not send',
     'PATCH',
     '/api/v1/namespaces/default',
     501,

@@ -5,14 +5,14 @@ import type { Summary } from './instances.ts';
 
 /** What to do, for one resource. */
 export const Advice = z.object({
-  about: z.string().describe('One sentence'),
-  commands: z.array(z.string()).describe('That help to see more, or to mend it'),
+  description: z.string().describe('Suggested action'),
+  commands: z.array(z.string()).describe('Commands that help to diagnose or fix the problem'),
 });
 export type Advice = z.infer<typeof Advice>;
 
 /** For the reason that a resource gives; undefined where nobody can do anything. `container` is the one in trouble. */
 export function adviceFor(
-  { kind, namespace, name, cause, madeBy }: Pick<Summary, 'kind' | 'namespace' | 'name' | 'cause' | 'madeBy'>,
+  { kind, namespace, name, cause, owner }: Pick<Summary, 'kind' | 'namespace' | 'name' | 'cause' | 'owner'>,
   { container, operator = 'openstack-operator' }: { container?: string | undefined; operator?: string } = {},
 ): Advice | undefined {
   const remedy = cause === undefined ? undefined : remedies[cause.reason];
@@ -22,11 +22,11 @@ export function adviceFor(
     $OBJECT: pathOf(cause),
     $CONTAINER: container === undefined ? '--all-containers --ignore-errors' : `-c ${container}`,
     $RESOURCE: pathOf({ kind, name }),
-    $SPEC: pathOf(madeBy ?? { kind, name }),
+    $SPEC: pathOf(owner ?? { kind, name }),
     $OPERATOR: operator,
   };
   const fill = (command: string): string => command.replaceAll(/\$[A-Z]+/g, (word) => words[word] ?? word);
-  return { about: remedy.about, commands: remedy.commands.map(fill) };
+  return { description: remedy.about, commands: remedy.commands.map(fill) };
 }
 
 /** As kubectl takes it. */

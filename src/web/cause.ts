@@ -9,13 +9,17 @@ export type Ref = z.infer<typeof Ref>;
 
 /** Where the way ends that begins with what a resource waits for. */
 export const Cause = z.object({
-  through: z.array(Ref).describe('Resources, each of which waits for the next one; where the way ends comes last'),
-  health: z.enum(healthValues).describe('How that last one stands'),
-  message: z.string().describe('What its status says'),
-  object: Ref.optional().describe('The object that decides it, where that is not the resource itself'),
+  through: z
+    .array(Ref)
+    .describe('Chain of blocking resources. Each one waits for the next, and the last one is the root cause.'),
+  health: z.enum(healthValues).describe('Health of the last resource in the chain'),
+  message: z.string().describe('Status message of the last resource in the chain'),
+  object: Ref.optional().describe(
+    'Object that blocks the last resource in the chain. Omitted if the problem is in that resource itself.',
+  ),
   reason: z.string().optional(),
-  since: z.string().optional().describe('RFC 3339'),
-  needs: z.enum(needs).optional().describe('Who or what has to act before it goes on'),
+  since: z.string().optional().describe('Time when the problem started, in RFC 3339 format'),
+  needs: z.enum(needs).optional().describe('Type of action or event that is required to resolve the problem'),
 });
 export type Cause = z.infer<typeof Cause>;
 

@@ -8,7 +8,7 @@ export const Child = z.object({
   kind: z.string(),
   name: z.string(),
   health: z.enum(healthValues),
-  says: z.string().optional().describe('Summary of the status. Absent for kinds that report none.'),
+  message: z.string().optional().describe('Summary of the status. Absent for kinds that report none.'),
 });
 export type Child = z.infer<typeof Child>;
 
@@ -44,15 +44,13 @@ export function childOf(object: KubeObject, kinds: readonly Kind[]): Child {
   const ours = kinds.find(({ declaration }) => declaration.kind === kind);
   if (ours !== undefined) {
     const summary = summaryOf(ours, object);
-    return { kind, name: metadata.name, health: summary.health, says: messageOf(summary) };
+    return { kind, name: metadata.name, health: summary.health, message: messageOf(summary) };
   }
   const said =
-    metadata.deletionTimestamp === undefined
-      ? sayings[kind]?.(status, object)
-      : (['active', 'is being deleted'] as const);
+    metadata.deletionTimestamp === undefined ? sayings[kind]?.(status, object) : (['active', 'Terminating'] as const);
   if (said === undefined) return { kind, name: metadata.name, health: 'done' };
-  const [health, says] = said;
-  return { kind, name: metadata.name, health, says };
+  const [health, message] = said;
+  return { kind, name: metadata.name, health, message };
 }
 
 /** The container of a Pod that is in trouble: the first that waits, has failed, or does not answer. */
@@ -76,15 +74,16 @@ const sayings: Readonly<Record<string, (status: Status, object: KubeObject) => S
       if (waiting?.reason !== undefined && !begins.has(waiting.reason))
         return [
           'failed',
-          `${container.name} waits: ${waiting.reason}${waiting.message === undefined ? '' : `: ${waiting.message}`}`,
+          `Container ${container.name} is waiting: ${waiting.reason}${waiting.message === undefined ? '' : `: ${waiting.message}`}`,
         ];
-      if ((terminated?.exitCode ?? 0) !== 0) return ['failed', `${container.name} ended with ${terminated?.exitCode}`];
+      if ((terminated?.exitCode ?? 0) !== 0)
+        return ['failed', `Container ${container.name} exited with code ${terminated?.exitCode}`];
     }
     const unscheduled = status.conditions?.find(({ type, status }) => type === 'PodScheduled' && status === 'False');
     if (unscheduled !== undefined)
-      return ['active', `is not scheduled: ${unscheduled.message ?? unscheduled.reason ?? ''}`];
+      return ['active', `Not scheduled: ${unscheduled.message ?? unscheduled.reason ?? ''}`];
     if (status.phase === 'Failed') return ['failed', status.message ?? status.reason ?? 'Failed'];
-    if (status.phase === 'Succeeded') return ['done', 'has succeeded'];
+    if (status.phase === 'Succeeded') return ['done', 'Succeeded'];
     const containers = status.containerStatuses ?? [];
     const ready = containers.filter((container) => container.ready === true).length;
     const restarts = containers.reduce((sum, { restartCount = 0 }) => sum + restartCount, 0);
@@ -96,9 +95,9 @@ const sayings: Readonly<Record<string, (status: Status, object: KubeObject) => S
   },
   Job: (status) => {
     const failed = status.conditions?.find(({ type, status }) => type === 'Failed' && status === 'True');
-    if (failed !== undefined) return ['failed', `has failed: ${failed.reason ?? ''}`];
-    if ((status.succeeded ?? 0) > 0) return ['done', 'has succeeded'];
-    return ['active', status.active === undefined ? 'has not begun' : 'is running'];
+    if (failed !== undefined) return ['failed', `Failed: ${failed.reason ?? ''}`];
+    if ((status.succeeded ?? 0) > 0) return ['done', 'Succeeded'];
+    return ['active', status.active === undefined ? 'Not started' : 'Running'];
   },
   Deployment: replicas('availableReplicas', 'available'),
   StatefulSet: replicas('readyReplicas', 'ready'),
@@ -112,6 +111,6 @@ function replicas(field: 'availableReplicas' | 'readyReplicas', word: string) {
   return (status: Status, object: KubeObject): Saying => {
     const wanted = (object['spec'] as { replicas?: number } | undefined)?.replicas ?? 1;
     const there = status[field] ?? 0;
-    return [there >= wanted ? 'done' : 'active', `${there} of ${wanted} ${word}`];
+    return [there >= wanted ? 'done' : 'active', `${there} of ${wanted} replicas ${word}`];
   };
 }

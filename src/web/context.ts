@@ -35,7 +35,7 @@ export function machineIn({ view, diagrams }: WebContext, name: string): Machine
   const geometry = kind && diagrams.get(kind.declaration.kind);
   if (kind === undefined || geometry === undefined) {
     const known = view.kinds.map(({ declaration }) => declaration.kind).join(', ');
-    throw new Problem(404, 'No such machine', `there is no machine '${name}'; there are ${known}`);
+    throw new Problem(404, 'State machine not found', `Unknown kind '${name}'. Valid kinds: ${known}.`);
   }
   return { kind, geometry };
 }
@@ -50,7 +50,11 @@ export function instanceIn(
     ? context.view.find(machine.kind, { namespace, name: instance })
     : undefined;
   if (cr === undefined)
-    throw new Problem(404, 'No such resource', `there is no ${machine.kind.declaration.kind} ${namespace}/${instance}`);
+    throw new Problem(
+      404,
+      'Resource not found',
+      `${machine.kind.declaration.kind} ${namespace}/${instance} does not exist, or you do not have permission to list it.`,
+    );
   return { ...machine, cr, summary: summaryOf(machine.kind, cr, context.view.now()) };
 }
 

@@ -8,14 +8,18 @@ import { isMadeBy, kindsIn } from './made.ts';
 
 /** Who uses whom, or is made of whom; `waits` where that is what it waits for right now. */
 export const Dependencies = z.object({
-  instances: z.array(Summary.extend({ depth: z.int().describe('0: uses nothing; else one more than what it uses') })),
+  resources: z.array(
+    Summary.extend({
+      depth: z.int().describe('Depth in the dependency graph. 0 means that the kind has no dependencies.'),
+    }),
+  ),
   uses: z.array(
     z.object({
-      from: z.string().describe('Kind/namespace/name'),
-      to: z.string(),
-      waits: z.boolean(),
-      exists: z.boolean(),
-      made: z.boolean().describe('It is made of it, and not only built on it'),
+      from: z.string().describe('Dependent resource, as Kind/namespace/name'),
+      to: z.string().describe('Dependency, as Kind/namespace/name'),
+      waits: z.boolean().describe('Whether the dependent resource is currently waiting for the dependency'),
+      exists: z.boolean().describe('Whether the dependency exists'),
+      owned: z.boolean().describe('Whether the dependent resource created and owns the dependency'),
     }),
   ),
 });
@@ -36,7 +40,7 @@ export function dependenciesOf({ view }: WebContext, reader: Reader, namespace?:
     depths.set(kind, depth);
     return depth;
   };
-  const instances: Dependencies['instances'] = [];
+  const instances: Dependencies['resources'] = [];
   const uses: Dependencies['uses'] = [];
   for (const kind of view.kinds) {
     for (const cr of view.all(kind)) {
@@ -53,7 +57,7 @@ export function dependenciesOf({ view }: WebContext, reader: Reader, namespace?:
           to,
           waits: waitsFor(summary, { kind: of, name: metadata.name }),
           exists: true,
-          made: true,
+          owned: true,
         });
       }
       const parsed = parse(kind, cr);
@@ -68,10 +72,10 @@ export function dependenciesOf({ view }: WebContext, reader: Reader, namespace?:
           to: keyFor({ kind: use.kind, namespace: at, name }),
           waits: waitsFor(summary, { kind: use.kind, name }),
           exists: type !== undefined && view.find(type, { namespace: at, name }) !== undefined,
-          made: false,
+          owned: false,
         });
       }
     }
   }
-  return { instances, uses };
+  return { resources: instances, uses };
 }

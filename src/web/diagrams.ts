@@ -35,6 +35,7 @@ export function diagramFolder(): string {
   const here = import.meta.dirname;
   const places = ['visualizations', '../visualizations', '../../visualizations'].map((place) => join(here, place));
   const found = places.find((place) => existsSync(join(place, 'client.js')));
-  if (found === undefined) throw new Error(`no visualizations in ${places.join(', ')}; npm run generate makes them`);
+  if (found === undefined)
+    throw new Error(`No diagram files found in ${places.join(', ')}. Run 'npm run generate' to create them`);
   return found;
 }

@@ -3,13 +3,13 @@ import type { Event } from '../runtime/loop/events.ts';
 
 /** An Event of events.k8s.io/v1 in a line. */
 export const Told = z.object({
-  at: z.string().describe('When it was told last'),
+  at: z.string().describe('Time of the most recent occurrence'),
   type: z.enum(['Normal', 'Warning']),
   reason: z.string(),
-  about: z.string().describe('Kind/name'),
-  note: z.string().describe('As it was told, its first 1,024 characters'),
-  count: z.int().describe('How often it was told'),
-  by: z.string().describe('Component'),
+  object: z.string().describe('Involved object, as Kind/name'),
+  message: z.string().describe('Event message, truncated to 1,024 characters'),
+  count: z.int().describe('Number of occurrences'),
+  source: z.string().describe('Component that reported the Event'),
 });
 export type Told = z.infer<typeof Told>;
 
@@ -27,10 +27,10 @@ export function toldIn(events: readonly Event[]): Told[] {
           '',
         type: event.type === 'Warning' ? 'Warning' : 'Normal',
         reason: event.reason ?? '',
-        about: `${regarding?.kind ?? ''}/${regarding?.name ?? ''}`,
-        note: event.note ?? '',
+        object: `${regarding?.kind ?? ''}/${regarding?.name ?? ''}`,
+        message: event.note ?? '',
         count: series?.count ?? event.deprecatedCount ?? 1,
-        by: event.reportingController || (event.deprecatedSource?.component ?? ''),
+        source: event.reportingController || (event.deprecatedSource?.component ?? ''),
       };
     })
     .sort((a, b) => (a.at < b.at ? 1 : a.at > b.at ? -1 : 0));

@@ -21,3 +21,14 @@ export const words: Readonly<Record<Health, string>> = {
   unknown: 'unknown',
   paused: 'paused',
 };
+
+const progressLabels: Readonly<Record<string, string>> = {
+  todo: 'not started',
+  working: 'in progress',
+  lost: 'object missing',
+};
+
+/** The text that the web UI shows for the progress of a step. */
+export function progressLabel(progress: string): string {
+  return progressLabels[progress] ?? progress;
+}

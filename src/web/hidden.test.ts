@@ -16,7 +16,7 @@ const viewer = (...kinds: string[]): Reader => ({
   ...everything,
   lists: ({ kind }) => Promise.resolve(kinds.includes(kind)),
 });
-const keystone = '/instances/Keystone/default/keystone';
+const keystone = '/resources/Keystone/default/keystone';
 
 beforeEach(async () => {
   cloud = await testCloud();

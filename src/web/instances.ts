@@ -18,29 +18,34 @@ export const Summary = z.object({
   health: z
     .enum(healthValues)
     .describe(
-      'done: Ready; failed: it is tried again by itself; actionRequired: only a person can mend it; waiting: for another resource; unknown: no operator has looked at it',
+      'Overall health. done: Ready. active: work is in progress. waiting: blocked by another resource. failed: failing and retried automatically. actionRequired: needs manual intervention. paused: reconciliation is paused. unknown: the operator has not reconciled the current spec.',
     ),
-  state: z.string().describe("The machine's state, such as DBSynced or Deleting.Stopped"),
-  since: z.string().optional().describe('When it came to that state, RFC 3339'),
+  state: z.string().describe('Current state of the state machine, such as DBSynced or Deleting.Stopped'),
+  since: z.string().optional().describe('Time when the resource entered this state, in RFC 3339 format'),
   ready: z.enum(['True', 'False', 'Unknown']),
-  reason: z.string().describe('Of the condition Ready'),
-  available: z.enum(['True', 'False', 'Unknown']).describe('Whether it does its work, whatever of it is missing'),
-  waitingFor: z.string().optional().describe('Why it is not Ready: an object, and what is the matter with it'),
+  reason: z.string().describe('Reason of the Ready condition'),
+  available: z
+    .enum(['True', 'False', 'Unknown'])
+    .describe('Whether the resource is serving requests, even if it is not Ready'),
+  waitingFor: z
+    .string()
+    .optional()
+    .describe('Message that names the object that blocks the resource and describes the problem'),
   cause: z
     .object({ kind: z.string(), name: z.string(), reason: z.string(), since: z.string(), needs: z.enum(needs) })
     .optional()
-    .describe('The same as data'),
-  stalled: z.boolean().describe('No retry helps until a person acts'),
+    .describe('Machine-readable form of waitingFor'),
+  stalled: z.boolean().describe('Whether manual intervention is required'),
   paused: z.boolean(),
-  failures: z.int().describe('Failed tries of the Job that is tried again'),
+  failures: z.int().describe('Number of failed attempts of the Job that is being retried'),
   retryAt: z.string().optional(),
   generation: z.int(),
   observedGeneration: z.int(),
   created: z.string().optional(),
-  madeBy: z
+  owner: z
     .object({ kind: z.string(), name: z.string() })
     .optional()
-    .describe('The resource that made it, and whose spec decides'),
+    .describe('Resource that created this one and controls its spec'),
 });
 export type Summary = z.infer<typeof Summary>;
 
@@ -62,7 +67,7 @@ export function summaryOf(kind: Kind, cr: KubeObject, now?: number): Summary {
   const waitingFor =
     status?.waitingFor ??
     text((cr['status'] as { waitingFor?: unknown } | undefined)?.waitingFor) ??
-    (metadata.deletionTimestamp === undefined ? undefined : 'it is being deleted');
+    (metadata.deletionTimestamp === undefined ? undefined : 'The resource is being deleted');
   const retryAt = status?.machine.retryAt;
   // It stays in its last state when something of it breaks; people ask since when it is broken.
   const broken = status?.machine.state === 'Ready' && ready?.status === 'False' ? status.conditions : [];
@@ -101,7 +106,7 @@ export function summaryOf(kind: Kind, cr: KubeObject, now?: number): Summary {
     generation: metadata.generation ?? 0,
     observedGeneration: observed,
     ...(metadata.creationTimestamp === undefined ? {} : { created: metadata.creationTimestamp }),
-    ...(maker === undefined ? {} : { madeBy: { kind: maker.kind, name: maker.name } }),
+    ...(maker === undefined ? {} : { owner: { kind: maker.kind, name: maker.name } }),
   };
 }
 
@@ -147,12 +152,12 @@ function text(value: unknown): string | undefined {
 
 /** Why it is not Ready, in one message; the same on a page, in the API and on the command line. */
 export function messageOf({ waitingFor, ready, health, generation, observedGeneration }: Summary): string {
-  if (ready === 'Unknown') return waitingFor ?? 'no operator has looked at it yet';
+  if (ready === 'Unknown') return waitingFor ?? 'The operator has not reconciled this resource yet';
   if (health === 'unknown' && observedGeneration < generation)
-    return 'its spec has changed, and no operator has looked at it since';
+    return 'The spec changed, but the operator has not reconciled the change yet';
   return (
     waitingFor ??
-    (health === 'unknown' ? 'it was Ready when an operator looked last' : 'it is Ready and waits for nothing')
+    (health === 'unknown' ? 'The resource was Ready when the operator last reconciled it' : 'The resource is Ready')
   );
 }
 
@@ -175,10 +180,17 @@ export function readyIn(summaries: readonly Summary[]): number {
 export const Filter = z.strictObject({
   kind: z.string().optional(),
   namespace: z.string().optional(),
-  state: z.string().optional().describe('The state, or a compound one around it'),
+  state: z
+    .string()
+    .optional()
+    .describe('State name. A parent state, such as Deleting, also matches its nested states.'),
   health: z.enum(healthValues).optional(),
-  waitingOn: z.string().optional().describe('Kind/name of what it waits for'),
-  q: z.string().max(200).optional().describe('Words in its name or in what it waits for'),
+  waitingOn: z.string().optional().describe('Object that the resource is waiting for, as Kind/name'),
+  q: z
+    .string()
+    .max(200)
+    .optional()
+    .describe('Search terms. Each must occur in the kind, namespace, name or waitingFor message.'),
 });
 export type Filter = z.infer<typeof Filter>;
 

@@ -12,7 +12,7 @@ let pages: Pages;
 let access: Access;
 const ask: Pages['ask'] = (path) => pages.ask(path);
 
-const whole = '/instances/OpenStackControlPlane/default/cloud';
+const whole = '/resources/OpenStackControlPlane/default/cloud';
 const waitingFor = (kind: string, name: string): string =>
   String((cloud.cr(kind, name)?.['status'] as { waitingFor?: string } | undefined)?.waitingFor);
 const causeOf = (kind: string, name: string): Cause | undefined =>
@@ -78,7 +78,7 @@ it.each([
       `kubectl -n default ${cause.object.kind === 'Job' ? 'logs' : 'describe'} ${at.toLowerCase()}`,
     );
     const line = /<p id="cause">(.*?)<\/p>/s.exec(text)?.[1] ?? '';
-    expect(line).toContain(`href="/instances/${kind}/default/${name}"`);
+    expect(line).toContain(`href="/resources/${kind}/default/${name}"`);
     expect(visibleText(line)).toContain(`→ ${at}`);
     expect(await printed('trace', 'oscp/cloud')).toMatch(new RegExp(`${kind}/${name} .*\n {9}. ${at}\n`));
   },
@@ -96,7 +96,7 @@ describe('one that waits for Placement, and Nova with it', () => {
   afterAll(() => pages.close());
 
   it('follows the way over several resources', async () => {
-    const { body } = await ask('/api/v1/instances/Nova/default/cloud-nova/why');
+    const { body } = await ask('/api/v1/resources/Nova/default/cloud-nova/why');
     expect(body).toMatchObject({
       message: mentioning('Placement/cloud-placement', waitingFor('Placement', 'cloud-placement')),
       cause: {
@@ -109,7 +109,7 @@ describe('one that waits for Placement, and Nova with it', () => {
       /CoreServicesReady\n[^]*◷ Nova\/cloud-nova .*\n {9}▶ Placement\/cloud-placement .*\n$/,
     );
     expect(stableText(await printed('trace', 'oscp/cloud'))).toMatchSnapshot();
-    const { body: of } = await ask('/api/v1/instances/Placement/default/cloud-placement/why');
+    const { body: of } = await ask('/api/v1/resources/Placement/default/cloud-placement/why');
     expect(of['blocks']).toEqual([
       { kind: 'Nova', name: 'cloud-nova' },
       { kind: 'OpenStackControlPlane', name: 'cloud' },
@@ -142,7 +142,7 @@ describe('one that waits for Placement, and Nova with it', () => {
       kind: 'Nova',
       name: 'cloud-nova',
       health: 'waiting',
-      says: waitingFor('Nova', 'cloud-nova'),
+      message: waitingFor('Nova', 'cloud-nova'),
     });
     const { uses } = (await ask('/api/v1/dependencies')).body as { uses: object[] };
     expect(uses).toContainEqual({
@@ -150,14 +150,14 @@ describe('one that waits for Placement, and Nova with it', () => {
       to: 'Placement/default/cloud-placement',
       waits: true,
       exists: true,
-      made: true,
+      owned: true,
     });
   });
 
   it('names nobody whom the reader may not see', async () => {
     access = () => Promise.resolve({ ...everything, sees: (kind) => kind !== 'Placement' });
     const { text } = await ask(whole);
-    expect(text).not.toContain('/instances/Placement/');
+    expect(text).not.toContain('/resources/Placement/');
     expect(visibleText(text)).toMatch(/\b7\D+8\D+CoreServices\b/);
     expect((await ask(`/api/v1${whole}/why`)).body).not.toHaveProperty('cause');
     expect(JSON.stringify((await ask(`/api/v1${whole}/children`)).body)).not.toContain('"Placement"');

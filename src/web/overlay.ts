@@ -29,7 +29,7 @@ export function liveOverlay(geometry: Geometry, summary: Summary, ways: readonly
     const id = drawn(summary.state, way.to);
     if (id !== undefined && way.leads === 'on') edges[id] = way.holds ? 'open' : 'held';
   }
-  return { states, edges, title: `${summary.kind} ${summary.namespace}/${summary.name} is in ${summary.state}` };
+  return { states, edges, title: `${summary.kind} ${summary.namespace}/${summary.name} is in state ${summary.state}` };
 }
 
 type Passages = readonly { readonly from: string; readonly to: string }[];

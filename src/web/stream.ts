@@ -151,7 +151,7 @@ class Client {
       this.#flush();
     });
     const beat = (): void => {
-      if (!this.#isBlocked) this.#write(': still here\n\n');
+      if (!this.#isBlocked) this.#write(': keep-alive\n\n');
       this.#stopBeat = clock.after(heartbeatMs, beat);
     };
     this.#stopBeat = clock.after(heartbeatMs, beat);
@@ -188,7 +188,7 @@ class Client {
     if (!isShown && !matches({ kind, namespace } as Summary, narrowed)) return;
     // A newer word takes the place of an older one, at the end of the row: ids only ever grow.
     this.#pending.delete(key);
-    this.#pending.set(key, `id: ${epoch}-${seq}\nevent: instance\ndata: ${data}\n\n`);
+    this.#pending.set(key, `id: ${epoch}-${seq}\nevent: resource\ndata: ${data}\n\n`);
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     queueMicrotask(() => {

@@ -29,12 +29,12 @@ async function bringUp(): Promise<void> {
   await cloud.clock.advance(0);
 }
 
-const keystone = '/instances/Keystone/default/keystone';
+const keystone = '/resources/Keystone/default/keystone';
 
 describe('the API', () => {
   it('lists machines with the counts of their states', async () => {
     await bringUp();
-    const { body } = await ask('/api/v1/machines');
+    const { body } = await ask('/api/v1/statemachines');
     const items = body['items'] as { kind: string }[];
     expect(items.map(({ kind }) => kind)).toEqual(kinds.map(({ declaration }) => declaration.kind));
     expect(items).toEqual(
@@ -50,25 +50,25 @@ describe('the API', () => {
   });
 
   it('gives a definition under its hash for ever, and no other', async () => {
-    const { body } = await ask('/api/v1/machines/keystone');
-    const { status, headers } = await ask(`/api/v1/machines/keystone/definitions/${body['hash']}`);
+    const { body } = await ask('/api/v1/statemachines/keystone');
+    const { status, headers } = await ask(`/api/v1/statemachines/keystone/definitions/${body['hash']}`);
     expect([status, headers.get('cache-control')]).toEqual([200, 'public, max-age=31536000, immutable']);
-    expect((await ask('/api/v1/machines/keystone/definitions/000')).status).toBe(404);
+    expect((await ask('/api/v1/statemachines/keystone/definitions/000')).status).toBe(404);
   });
 
   it('pages through resources, and says 304 where nothing has changed', async () => {
     await bringUp();
-    const first = await ask('/api/v1/instances?limit=2');
+    const first = await ask('/api/v1/resources?limit=2');
     expect(first.body['metadata']).toMatchObject({ total: 3, remainingItemCount: 1 });
     const second = await ask(
-      `/api/v1/instances?limit=2&continue=${(first.body['metadata'] as { continue: string }).continue}`,
+      `/api/v1/resources?limit=2&continue=${(first.body['metadata'] as { continue: string }).continue}`,
     );
     expect(second.body['items']).toMatchObject([{ kind: 'Keystone', health: 'done', state: 'Ready' }]);
     const etag = first.headers.get('etag') ?? '';
-    expect(await statusUnless(`${pages.url}/api/v1/instances?limit=2`, etag)).toBe(304);
+    expect(await statusUnless(`${pages.url}/api/v1/resources?limit=2`, etag)).toBe(304);
     await cloud.apply('Memcached', 'another');
     await cloud.clock.advance(1_000);
-    expect(await statusUnless(`${pages.url}/api/v1/instances?limit=2`, etag)).toBe(200);
+    expect(await statusUnless(`${pages.url}/api/v1/resources?limit=2`, etag)).toBe(200);
   });
 
   it('says why, in the words of the status, with what was read', async () => {
@@ -80,7 +80,7 @@ describe('the API', () => {
       state: 'SecretsReady',
       blockedBy: [{ kind: 'MariaDB', name: 'mariadb' }],
     });
-    const ways = body['ways'] as { leads: string; terms: object[] }[];
+    const ways = body['transitions'] as { leads: string; terms: object[] }[];
     expect(ways.filter(({ leads }) => leads === 'on')).toMatchObject([
       {
         to: 'DBCreated',
@@ -96,7 +96,7 @@ describe('the API', () => {
     ]);
     await cloud.apply('MariaDB', 'mariadb', { storage: { size: '1Gi', storageClassName: 'nothing' } });
     await cloud.clock.advance(10_000);
-    const blocks = (await ask('/api/v1/instances/MariaDB/default/mariadb/why')).body['blocks'];
+    const blocks = (await ask('/api/v1/resources/MariaDB/default/mariadb/why')).body['blocks'];
     expect(blocks).toEqual([{ kind: 'Keystone', name: 'keystone' }]);
   });
 
@@ -114,10 +114,10 @@ describe('the API', () => {
     const children = (await ask(`/api/v1${keystone}/children`)).body['items'] as {
       kind: string;
       name: string;
-      says: string;
+      message: string;
     }[];
-    const says: unknown = expect.stringMatching(/\S/);
-    expect(children).toContainEqual({ kind: 'Job', name: 'keystone-db-sync', health: 'done', says });
+    const message: unknown = expect.stringMatching(/\S/);
+    expect(children).toContainEqual({ kind: 'Job', name: 'keystone-db-sync', health: 'done', message });
     const svg = await ask(`/api/v1${keystone}/graph.svg`);
     expect(svg.headers.get('content-type')).toBe('image/svg+xml; charset=utf-8');
     expect(svg.text).toMatch(/class="state done here"\s+data-state="Ready"/);
@@ -152,12 +152,20 @@ describe('the API', () => {
     // Who guesses at a password learns nothing by what is shown of the guess.
     tell(cloud.cr('Keystone', 'keystone')!, 2, `is it ${password}`);
     tell(api!, 1, 'on and on '.repeat(1000));
-    const { body } = await ask('/api/v1/instances/Keystone/default/keystone/events');
+    const { body } = await ask('/api/v1/resources/Keystone/default/keystone/events');
     const items = body['items'] as Record<string, unknown>[];
-    expect(items[0]).toMatchObject({ type: 'Warning', reason: 'Spoke', about: 'Keystone/keystone', by: 'somebody' });
-    expect(items[0]?.['note']).toBe(`is it ${password}`);
-    expect(items[1]).toMatchObject({ about: 'Deployment/keystone-api', note: 'on and on '.repeat(103).slice(0, 1024) });
-    const { text } = await ask('/instances/Keystone/default/keystone/events');
+    expect(items[0]).toMatchObject({
+      type: 'Warning',
+      reason: 'Spoke',
+      object: 'Keystone/keystone',
+      source: 'somebody',
+    });
+    expect(items[0]?.['message']).toBe(`is it ${password}`);
+    expect(items[1]).toMatchObject({
+      object: 'Deployment/keystone-api',
+      message: 'on and on '.repeat(103).slice(0, 1024),
+    });
+    const { text } = await ask('/resources/Keystone/default/keystone/events');
     expect(text).toContain('on and on');
   });
 
@@ -188,11 +196,11 @@ describe('the API', () => {
       headers: { 'Content-Type': 'application/json' },
       body: JSON.stringify({ spec }),
     };
-    const { status, body } = await ask(`/api/v1/instances/${kind}/default/${name}/whatif`, question);
+    const { status, body } = await ask(`/api/v1/resources/${kind}/default/${name}/whatif`, question);
     expect(status).toBe(422);
     expect(body['detail']).toMatch(mentions('Invalid value', field));
     const page = await ask(
-      `/instances/${kind}/default/${name}/whatif?spec=${encodeURIComponent(JSON.stringify(spec))}`,
+      `/resources/${kind}/default/${name}/whatif?spec=${encodeURIComponent(JSON.stringify(spec))}`,
     );
     expect(sentenceIn(page.text, 'failed')).toMatch(mentions('Invalid value', field));
   });
@@ -217,10 +225,10 @@ describe('the API', () => {
 
   it.each([
     ['/api/v1/nothing', 404, '/api/v1/openapi.json'],
-    ['/api/v1/machines/cinder', 404, 'MariaDB, RabbitMQ, Memcached'],
-    ['/api/v1/instances?limit=0', 400, 'limit'],
-    ['/api/v1/instances?nonsense=1', 400, 'nonsense'],
-    ['/api/v1/instances/Keystone/default/absent', 404, 'default/absent'],
+    ['/api/v1/statemachines/cinder', 404, 'MariaDB, RabbitMQ, Memcached'],
+    ['/api/v1/resources?limit=0', 400, 'limit'],
+    ['/api/v1/resources?nonsense=1', 400, 'nonsense'],
+    ['/api/v1/resources/Keystone/default/absent', 404, 'default/absent'],
   ])('says what is wrong with %s', async (path, status, said) => {
     const answer = await ask(path);
     expect(answer).toMatchObject({ status, body: { status, detail: expect.stringContaining(said) as string } });
@@ -231,7 +239,7 @@ describe('the API', () => {
     await bringUp();
     const { body } = await ask('/api/v1/openapi.json');
     const paths = Object.keys(body['paths'] as object);
-    expect(paths).toContain('/api/v1/instances/{kind}/{namespace}/{name}/why');
+    expect(paths).toContain('/api/v1/resources/{kind}/{namespace}/{name}/why');
     for (const path of paths.filter(
       (each) => !each.endsWith('/stream') && !each.endsWith('/whatif') && !each.includes('{hash}'),
     )) {
@@ -252,7 +260,7 @@ describe('the API', () => {
     await cloud.apply('MariaDB', 'mariadb', { storage: { size: '1Gi', storageClassName: 'nothing' } });
     await cloud.apply('Keystone', 'keystone');
     await cloud.clock.advance(10_000);
-    const blocks = async () => (await ask('/api/v1/instances/MariaDB/default/mariadb/why')).body['blocks'];
+    const blocks = async () => (await ask('/api/v1/resources/MariaDB/default/mariadb/why')).body['blocks'];
     expect(await blocks()).toEqual([{ kind: 'Keystone', name: 'keystone' }]);
     access = () => Promise.resolve({ ...everything, sees: (kind) => kind !== 'Keystone' });
     expect(await blocks()).toEqual([]);
@@ -261,11 +269,11 @@ describe('the API', () => {
   it('shows nobody what they may not see, and says that it is not there', async () => {
     await bringUp();
     access = () => Promise.resolve({ ...everything, sees: (kind) => kind !== 'MariaDB' });
-    expect((await ask('/api/v1/instances')).body['metadata']).toMatchObject({ total: 2 });
-    expect((await ask('/api/v1/machines/MariaDB')).body['counts']).toMatchObject({ Ready: 0 });
-    expect((await ask('/api/v1/instances/MariaDB/default/mariadb')).status).toBe(404);
-    expect((await ask('/api/v1/instances/MariaDB/default/mariadb/why')).status).toBe(404);
-    for (const page of ['/', '/instances', '/dependencies'])
+    expect((await ask('/api/v1/resources')).body['metadata']).toMatchObject({ total: 2 });
+    expect((await ask('/api/v1/statemachines/MariaDB')).body['counts']).toMatchObject({ Ready: 0 });
+    expect((await ask('/api/v1/resources/MariaDB/default/mariadb')).status).toBe(404);
+    expect((await ask('/api/v1/resources/MariaDB/default/mariadb/why')).status).toBe(404);
+    for (const page of ['/', '/resources', '/dependencies'])
       expect((await ask(page)).text, page).not.toContain('MariaDB/mariadb"');
   });
 });
@@ -273,9 +281,9 @@ describe('the API', () => {
 describe('the pages', () => {
   it.each([
     '/',
-    '/machines',
-    '/machines/Keystone',
-    '/instances',
+    '/statemachines',
+    '/statemachines/Keystone',
+    '/resources',
     '/dependencies',
     '/help',
     keystone,
@@ -308,9 +316,9 @@ describe('the pages', () => {
     );
     for (const path of [
       '/',
-      '/instances',
+      '/resources',
       keystone,
-      `/instances?q=${encodeURIComponent(evil)}`,
+      `/resources?q=${encodeURIComponent(evil)}`,
       `${keystone}/whatif?spec=${encodeURIComponent(evil)}`,
     ]) {
       expect((await ask(path)).text, path).not.toContain('<img');
@@ -384,9 +392,9 @@ describe('the pages', () => {
   });
 
   it('says what is not there', async () => {
-    const { status, text } = await ask('/instances/Keystone/default/absent');
+    const { status, text } = await ask('/resources/Keystone/default/absent');
     expect([status, text.includes('default/absent')]).toEqual([404, true]);
-    expect((await ask('/machines/cinder')).status).toBe(404);
+    expect((await ask('/statemachines/cinder')).status).toBe(404);
     expect((await ask('/elsewhere')).status).toBe(404);
   });
 });

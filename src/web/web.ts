@@ -61,18 +61,18 @@ export function mountWeb(app: Express, options: WebOptions): { close: () => void
     });
   };
   show('/', (reader) => overview(context, reader));
-  show('/machines', () => machines(context));
-  show('/machines/:kind', (reader, request) =>
+  show('/statemachines', () => machines(context));
+  show('/statemachines/:kind', (reader, request) =>
     machine(context, reader, String(request.params['kind']), given(request)['overlay'] === 'coverage'),
   );
-  show('/instances', (reader, request) => {
+  show('/resources', (reader, request) => {
     const { after, ...rest } = given(request);
     const filter = Filter.safeParse(rest);
     if (!filter.success)
-      throw new Problem(400, 'Bad filter', filter.error.issues.map(({ message }) => message).join('; '));
+      throw new Problem(400, 'Invalid filter', filter.error.issues.map(({ message }) => message).join('; '));
     return list(context, reader, filter.data, after);
   });
-  show('/instances/:kind/:namespace/:name', (reader, request) => {
+  show('/resources/:kind/:namespace/:name', (reader, request) => {
     const seq = given(request)['seq'];
     return instance(
       context,
@@ -82,10 +82,10 @@ export function mountWeb(app: Express, options: WebOptions): { close: () => void
       signalOf(request),
     );
   });
-  show('/instances/:kind/:namespace/:name/events', (reader, request) =>
+  show('/resources/:kind/:namespace/:name/events', (reader, request) =>
     events(context, reader, request.params as unknown as Asked, signalOf(request)),
   );
-  show('/instances/:kind/:namespace/:name/whatif', async (reader, request) => {
+  show('/resources/:kind/:namespace/:name/whatif', async (reader, request) => {
     const asked = request.params as unknown as Asked;
     const { spec } = given(request);
     const answer = spec === undefined ? undefined : await answerTo(context, reader, asked, spec, request);
@@ -94,7 +94,7 @@ export function mountWeb(app: Express, options: WebOptions): { close: () => void
   show('/dependencies', (reader, request) => dependencies(context, reader, given(request)['namespace']));
   show('/help', () => help());
   app.use((request: Request, _response: Response, next: NextFunction) => {
-    next(new Problem(404, 'Not found', `there is no page ${request.path}`));
+    next(new Problem(404, 'Not found', `The page ${request.path} does not exist.`));
   });
   app.use((error: unknown, request: Request, response: Response, next: NextFunction) => {
     if (response.headersSent) return next(error);
@@ -102,7 +102,7 @@ export function mountWeb(app: Express, options: WebOptions): { close: () => void
     if (status === 401) return response.redirect(303, '/sign-in');
     const body = html`<h1>${title}</h1>
       <p>${message}</p>
-      <p><a href="/">Overview</a></p>`;
+      <p><a href="/">Go to the overview</a></p>`;
     response.status(status);
     return sendPage(request, response, { title, path: '', body }, assets);
   });
@@ -131,7 +131,7 @@ async function answerTo(
   try {
     const spec = yamlIn(text);
     if (typeof spec !== 'object' || spec === null || Array.isArray(spec))
-      return 'write fields of the spec, such as `replicas: 3`';
+      return 'The input must be a YAML map of spec fields, such as `replicas: 3`.';
     return await predict(
       { view: context.view, reader, dryRun: context.dryRunFor(request) },
       kind,
@@ -153,12 +153,13 @@ const longestText = 2048;
 function yamlIn(text: string): unknown {
   if (text.length > longestText)
     throw new BadQuestion(
-      `write at most ${longestText} characters, only the fields that are to change; POST /api/v1/…/whatif takes more, as JSON`,
+      `The input must be at most ${longestText} characters. Enter only the fields to change, or send larger input as JSON to POST /api/v1/…/whatif.`,
     );
   try {
     return parseYaml(text, { maxAliasCount: 0, logLevel: 'error' });
   } catch (error) {
-    if (error instanceof ReferenceError) throw new BadQuestion('write each value out: aliases (*name) are not taken');
+    if (error instanceof ReferenceError)
+      throw new BadQuestion('YAML aliases (*name) are not supported. Specify each value in full.');
     throw new BadQuestion(error instanceof Error ? error.message : String(error));
   }
 }

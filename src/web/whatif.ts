@@ -14,21 +14,26 @@ import { Step, stepsOf, Way, waysOf } from './why.ts';
 
 /** A question: what would happen with this spec, or if these facts were so? */
 export const Question = z.strictObject({
-  spec: z.record(z.string(), z.unknown()).optional().describe('Fields of the spec, laid over the present ones'),
-  lifecycle: z.enum(lifecycles).optional(),
-  steps: z.record(z.string(), z.enum(progresses)).optional().describe('Step → how far it is taken to be'),
+  spec: z.record(z.string(), z.unknown()).optional().describe('Top-level spec fields that replace the current values'),
+  lifecycle: z
+    .enum(lifecycles)
+    .optional()
+    .describe('Lifecycle to assume. live means neither paused nor being deleted.'),
+  steps: z.record(z.string(), z.enum(progresses)).optional().describe('Progress to assume for each step, by step name'),
 });
 export type Question = z.infer<typeof Question>;
 
 export const Prediction = z.object({
   from: z.string(),
   to: z.string(),
-  crossed: z.array(z.object({ from: z.string(), to: z.string() })),
-  ways: z.array(Way),
-  steps: z.array(Step.extend({ before: z.string() })).describe('Steps whose fact would change'),
+  path: z
+    .array(z.object({ from: z.string(), to: z.string() }))
+    .describe('Transitions that the resource would take, in order'),
+  transitions: z.array(Way).describe('Outgoing transitions of the predicted state'),
+  steps: z.array(Step.extend({ before: z.string() })).describe('Steps whose progress or message would change'),
   requests: z
     .array(z.object({ verb: z.string(), object: z.string(), why: z.string().optional() }))
-    .describe('What would be asked of the cluster first'),
+    .describe('First requests that the operator would send to the Kubernetes API'),
 });
 export type Prediction = z.infer<typeof Prediction>;
 
@@ -57,8 +62,8 @@ export async function predict(
   return {
     from: now.decision.state,
     to: decision.state,
-    crossed: decision.crossed.map(({ from, to }) => ({ from, to })),
-    ways: waysOf(kind, look),
+    path: decision.crossed.map(({ from, to }) => ({ from, to })),
+    transitions: waysOf(kind, look),
     steps: stepsOf(kind, look).flatMap((step) => {
       const old = before.get(step.name);
       return old?.is === step.is && old.message === step.message ? [] : [{ ...step, before: old?.is ?? 'todo' }];
@@ -93,11 +98,13 @@ async function taken(
     if (!isApiError(error, 'Invalid', 'BadRequest', 'Forbidden', 'Conflict', 'NotFound'))
       throw new Problem(
         503,
-        'Nobody knows',
-        'the API server was to say whether it takes this spec, and did not; ask again',
+        'Service unavailable',
+        'The dry-run request to the Kubernetes API server failed, so the spec could not be validated. Try again.',
       );
     const causes = error.causes.map(({ field, message }) => [field, message].filter((part) => part !== '').join(': '));
-    throw new BadQuestion(`the API server would not take it: ${causes.length > 0 ? causes.join('; ') : error.message}`);
+    throw new BadQuestion(
+      `The Kubernetes API server rejected the change in a dry run: ${causes.length > 0 ? causes.join('; ') : error.message}`,
+    );
   }
 }
 
@@ -112,7 +119,10 @@ async function refuseToTell(reader: Reader, cr: KubeObject, now: Look, then: Loo
   );
   for (const { kind } of others) {
     const isSeen = kind === 'Secret' ? await reader.lists(Builtin.Secret, namespace) : reader.sees(kind, namespace);
-    if (!isSeen) throw new BadQuestion(`it depends on another ${kind}, and you may not list those in ${namespace}`);
+    if (!isSeen)
+      throw new BadQuestion(
+        `The new spec references a different ${kind}. To preview it, you need permission to list ${kind} objects in namespace ${namespace}.`,
+      );
   }
 }
 
@@ -126,7 +136,7 @@ function supposed(kind: Kind, facts: Facts, { lifecycle, steps = {} }: Question)
   for (const name of Object.keys(steps)) {
     if (facts.steps[name] === undefined && !Object.hasOwn(facts.deletion, name))
       throw new BadQuestion(
-        `${kind.declaration.kind} has no step '${name}'; it has ${[...kind.stepNames, ...Object.keys(facts.deletion)].join(', ')}`,
+        `${kind.declaration.kind} has no step '${name}'. Valid steps: ${[...kind.stepNames, ...Object.keys(facts.deletion)].join(', ')}`,
       );
   }
   const over = <T extends Readonly<Record<string, StepFact>>>(known: T): T =>
@@ -135,7 +145,14 @@ function supposed(kind: Kind, facts: Facts, { lifecycle, steps = {} }: Question)
         const is = steps[name];
         return [
           name,
-          is === undefined ? fact : { is, healthy: is === 'done', reason: 'Supposed', message: `taken to be ${is}` },
+          is === undefined
+            ? fact
+            : {
+                is,
+                healthy: is === 'done',
+                reason: 'Assumed',
+                message: `The preview assumes the progress '${is}' for this step`,
+              },
         ];
       }),
     ) as T;

@@ -15,10 +15,10 @@ export const Term = z.object({
   term: z.string(),
   holds: z.boolean(),
   read: z.object({
-    path: z.string().describe('The fact that was read'),
+    path: z.string().describe('Name of the observed value that the guard reads'),
     value: z.string(),
     wanted: z.string(),
-    object: z.string().optional().describe('Kind/name of the object that decides it'),
+    object: z.string().optional().describe('Object that determines the value, as Kind/name'),
   }),
   because: z.string(),
 });
@@ -42,17 +42,17 @@ export const Step = z.object({
 
 /** Why a resource is where it is: by the very evaluation that decides. */
 export const Why = z.object({
-  message: z.string().describe('What status.waitingFor says; of a Ready one that it waits for nothing'),
+  message: z.string().describe('Value of status.waitingFor, or a fixed message if the resource is Ready'),
   state: z.string(),
-  ways: z.array(Way).describe('Every arrow out of the state, with all of its terms'),
+  transitions: z.array(Way).describe('Outgoing transitions of the current state, with their guards'),
   steps: z.array(Step),
-  blockedBy: z.array(Ref).describe('The object that decides'),
-  cause: Cause.optional().describe('Where it waits for another resource: the one that all of them wait for, and why'),
-  blocks: z.array(Ref).describe('Resources of the namespace that wait for this one'),
-  attempts: z.record(z.string(), z.int()).describe('Failed tries, by child'),
+  blockedBy: z.array(Ref).describe('Object that blocks the resource'),
+  cause: Cause.optional().describe('Root cause. Present only if the resource is waiting for another resource.'),
+  blocks: z.array(Ref).describe('Resources in the same namespace that are waiting for this one'),
+  attempts: z.record(z.string(), z.int()).describe('Number of failed attempts for each owned object'),
   retryAt: z.string().optional(),
-  advice: Advice.optional().describe('What to do about the reason where the way ends'),
-  try: z.array(z.string()).describe('Its commands'),
+  advice: Advice.optional().describe('Suggested action for the root cause'),
+  commands: z.array(z.string()).describe('Commands of the suggested action'),
 });
 export type Why = z.infer<typeof Why>;
 
@@ -74,11 +74,11 @@ export function whyOf(view: OperatorView, reader: Reader, kind: Kind, cr: KubeOb
     blocks: blockedOn(view, reader, kind, cr),
     ...(cause === undefined ? {} : { cause }),
     ...(advice === undefined ? {} : { advice }),
-    try: advice?.commands ?? [],
+    commands: advice?.commands ?? [],
     ...(summary.retryAt === undefined ? {} : { retryAt: summary.retryAt }),
   };
   if (typeof look === 'string') {
-    return { ...common, state: summary.state, ways: [], steps: [], blockedBy: [] };
+    return { ...common, state: summary.state, transitions: [], steps: [], blockedBy: [] };
   }
   const { decision } = look;
   const steps = stepsOf(kind, look);
@@ -90,7 +90,7 @@ export function whyOf(view: OperatorView, reader: Reader, kind: Kind, cr: KubeOb
   return {
     ...common,
     state: decision.state,
-    ways: waysOf(kind, look),
+    transitions: waysOf(kind, look),
     steps,
     blockedBy,
   };
@@ -132,7 +132,7 @@ function wayOf(kind: Kind, state: string, { to, answers }: Outlook): Way {
   const order = ['Pending', ...kind.stepNames, 'Ready'];
   const inner = (path: string): boolean => path.startsWith('Deleting.');
   const [from, at] = [order.indexOf(state), order.indexOf(to)];
-  const isBack = answers.some(({ term }) => term.startsWith('lost('));
+  const isBack = answers.some(({ term }) => term.startsWith('stepIncomplete('));
   const isAside = !inner(state) && (from < 0 || at < 0);
   return {
     to,

@@ -20,7 +20,7 @@ beforeAll(async () => {
 beforeEach(() => void (reader = everything));
 afterAll(() => pages.close());
 
-const keystone = '/instances/Keystone/default/keystone';
+const keystone = '/resources/Keystone/default/keystone';
 const whatIf = (spec: string, path = keystone): string => `${path}/whatif?spec=${encodeURIComponent(spec)}`;
 
 /** Returns the text of each paragraph of a page. */
@@ -31,8 +31,8 @@ async function paragraphsOf(path: string): Promise<string[]> {
 
 it.each([
   '/api/v1/nothing',
-  '/api/v1/machines/cinder',
-  '/api/v1/instances/Keystone/default/absent',
+  '/api/v1/statemachines/cinder',
+  '/api/v1/resources/Keystone/default/absent',
   `/api/v1${keystone}/graph.png`,
 ])('error response for %s', async (path) => {
   expect((await pages.ask(path)).body).toMatchSnapshot();
@@ -41,7 +41,7 @@ it.each([
 it.each([
   ['a new image', whatIf('image: quay.io/openstack.kolla/keystone:new')],
   ['a change without effect', whatIf('deletionPolicy: Delete')],
-  ['a blocked resource', whatIf('replicas: 2', '/instances/Keystone/default/blocked')],
+  ['a blocked resource', whatIf('replicas: 2', '/resources/Keystone/default/blocked')],
   ['an immutable field', whatIf('mariadbRef: another')],
   ['text that is not a map', whatIf('just words')],
   ['a YAML alias', whatIf('nodeSelector: *a')],

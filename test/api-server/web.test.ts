@@ -118,8 +118,8 @@ async function ask(path: string, who?: string) {
 
 describe('the web view on a real API server', () => {
   it('lets nobody in without a token that the API server knows', async () => {
-    expect((await ask('/api/v1/instances')).status).toBe(401);
-    expect((await ask('/api/v1/instances', `${tokens['one']}x`)).status).toBe(401);
+    expect((await ask('/api/v1/resources')).status).toBe(401);
+    expect((await ask('/api/v1/resources', `${tokens['one']}x`)).status).toBe(401);
     expect((await ask('/')).status).toBe(303);
   });
 
@@ -128,22 +128,22 @@ describe('the web view on a real API server', () => {
     ['all', ['web-one', 'web-two']],
     ['none', []],
   ])('shows %s what it may list: %j', async (who, seen) => {
-    const { items } = JSON.parse((await ask('/api/v1/instances?q=cache', who)).text) as {
+    const { items } = JSON.parse((await ask('/api/v1/resources?q=cache', who)).text) as {
       items: { namespace: string }[];
     };
     // Other suites have resources on this cluster too.
     const own = items.map(({ namespace }) => namespace).filter((name) => name.startsWith('web-'));
     expect(own).toEqual(seen);
-    const { counts } = JSON.parse((await ask('/api/v1/machines/Memcached', who)).text) as {
+    const { counts } = JSON.parse((await ask('/api/v1/statemachines/Memcached', who)).text) as {
       counts: Record<string, number>;
     };
     expect(Object.values(counts).reduce((sum, count) => sum + count, 0)).toBeGreaterThanOrEqual(seen.length);
     for (const namespace of ['web-one', 'web-two']) {
       const expected = (seen as string[]).includes(namespace) ? 200 : 404;
-      expect((await ask(`/api/v1/instances/Memcached/${namespace}/cache`, who)).status).toBe(expected);
-      expect((await ask(`/instances/Memcached/${namespace}/cache`, who)).status).toBe(expected);
+      expect((await ask(`/api/v1/resources/Memcached/${namespace}/cache`, who)).status).toBe(expected);
+      expect((await ask(`/resources/Memcached/${namespace}/cache`, who)).status).toBe(expected);
     }
-    const pages = await Promise.all(['/', '/instances', '/dependencies'].map((path) => ask(path, who)));
+    const pages = await Promise.all(['/', '/resources', '/dependencies'].map((path) => ask(path, who)));
     for (const { text } of pages) if (!(seen as string[]).includes('web-two')) expect(text).not.toContain('web-two');
   });
 
@@ -171,12 +171,12 @@ describe('the web view on a real API server', () => {
     execFileSync(place('KUBECTL'), ['--kubeconfig', place('KUBECONFIG'), 'create', '-f', '-'], {
       input: JSON.stringify(event),
     });
-    const { status, text } = await ask('/api/v1/instances/Memcached/web-one/cache/events', 'one');
+    const { status, text } = await ask('/api/v1/resources/Memcached/web-one/cache/events', 'one');
     expect(status, text).toBe(200);
-    expect(JSON.parse(text)).toMatchObject({ items: [{ about: 'Memcached/cache', note: 'something was said' }] });
-    expect((await ask('/api/v1/instances/Memcached/web-one/cache/events', 'none')).status).toBe(404);
+    expect(JSON.parse(text)).toMatchObject({ items: [{ object: 'Memcached/cache', message: 'something was said' }] });
+    expect((await ask('/api/v1/resources/Memcached/web-one/cache/events', 'none')).status).toBe(404);
     // May list Memcacheds everywhere, and Events nowhere.
-    const hidden = await ask('/api/v1/instances/Memcached/web-one/cache/events', 'all');
+    const hidden = await ask('/api/v1/resources/Memcached/web-one/cache/events', 'all');
     expect(JSON.parse(hidden.text)).toEqual({ items: [], hidden: ['Event'] });
   });
 });

@@ -102,7 +102,7 @@ export async function openStage() {
         whyCloud: await say('why', 'OpenStackControlPlane/cloud'),
         status: await say('status', '-o', 'wide'),
         history: await say('history', `${kind}/${name}`, '-o', 'wide'),
-        page: plainText((await pages.ask(`/instances/${kind}/${namespace}/${name}`)).text),
+        page: plainText((await pages.ask(`/resources/${kind}/${namespace}/${name}`)).text),
         events: events
           .filter(({ regarding }) => regarding?.uid === uid)
           .map(({ type, note, eventTime, series }) => ({

@@ -62,7 +62,7 @@ try {
   for (const count of [0, 1_000, 10_000]) {
     await serving(count, async (url) => {
       const { page, context } = await pageOn(browser);
-      for (const path of ['/', '/instances']) {
+      for (const path of ['/', '/resources']) {
         const times: number[] = [];
         for (let turn = 0; turn < 7; turn++) {
           await page.goto(url + path);
@@ -75,9 +75,9 @@ try {
         const nodes = await page.evaluate(() => document.querySelectorAll('*').length);
         say(`${count} resources, ${path}: painted after ms ${spread(times.slice(1))}; ${nodes} elements`);
       }
-      const list = await fetch(`${url}/api/v1/instances?limit=10000`, { headers: { 'Accept-Encoding': 'identity' } });
+      const list = await fetch(`${url}/api/v1/resources?limit=10000`, { headers: { 'Accept-Encoding': 'identity' } });
       const plain = (await list.arrayBuffer()).byteLength;
-      const packed = await wireBytes(url, '/api/v1/instances?limit=10000');
+      const packed = await wireBytes(url, '/api/v1/resources?limit=10000');
       say(`${count} resources, the whole list as JSON: ${kib(plain)}, on the wire ${kib(packed)}`);
       await context.close();
     });
@@ -85,7 +85,7 @@ try {
 
   await serving(1_000, async (url, tell, view) => {
     const { page, context } = await pageOn(browser);
-    await page.goto(`${url}/instances`);
+    await page.goto(`${url}/resources`);
     await waitUntilLive(page);
     await page.evaluate(() => {
       const seen: number[] = [];

@@ -5,7 +5,7 @@ import { axe, numbersIn, openBrowser, pageOn, Stage, stateOf, until } from './st
 let browser: Browser;
 let stage: Stage;
 const fault = 'image-missing:cloud-neutron-server';
-const path = '/instances/OpenStackControlPlane/openstack/cloud';
+const path = '/resources/OpenStackControlPlane/openstack/cloud';
 const status = (): { waitingFor?: string; progress?: string } =>
   (stage.cr('OpenStackControlPlane', 'cloud')?.['status'] ?? {}) as { waitingFor?: string; progress?: string };
 

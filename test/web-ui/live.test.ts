@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { numbersIn, openBrowser, pageOn, Stage, stateOf, until, waitUntilLive } from './stage.ts';
 
 let browser: Browser;
-const keystone = '/instances/Keystone/openstack/keystone';
+const keystone = '/resources/Keystone/openstack/keystone';
 
 beforeAll(async () => {
   browser = await openBrowser();
@@ -71,7 +71,7 @@ it('A8: why names the term that is false, the fact, its value and the object; an
   await until('the page says so', async () => ((await no.textContent()) ?? '').includes('MariaDB/mariadb'));
   expect(await no.locator('code').allTextContents()).toEqual(['done(DBCreated)', 'DBCreated.is', 'blocked', 'done']);
   const link = page.locator('.card a', { hasText: 'MariaDB/mariadb' });
-  expect(await link.getAttribute('href')).toBe('/instances/MariaDB/openstack/mariadb');
+  expect(await link.getAttribute('href')).toBe('/resources/MariaDB/openstack/mariadb');
   expect(await page.locator('#message').innerText()).toBe(await stage.message(keystone));
   expect(await page.locator('[data-edge="SecretsReady>DBCreated"]').getAttribute('class')).toContain('held');
   await stage.apply('MariaDB');
@@ -112,7 +112,7 @@ it('A10: a server that goes away is said to be, and nothing is lost when it come
   const stage = await Stage.open();
   await stage.bringUp();
   const { page, context } = await pageOn(browser);
-  await page.goto(`${stage.url}/instances`);
+  await page.goto(`${stage.url}/resources`);
   await waitUntilLive(page);
   const port = await stage.closeHttp();
   await page.locator('#stale:not(:empty)').waitFor();
@@ -170,7 +170,7 @@ it('A21: an update takes nothing away that the reader opened, selected, scrolled
   await page.evaluate(() => getSelection()!.removeAllRanges());
   await page.locator('#yaml-text', { hasText: 'reconcile-at: two' }).waitFor();
 
-  await page.goto(`${stage.url}/instances`);
+  await page.goto(`${stage.url}/resources`);
   await waitUntilLive(page);
   await page.locator('input[name=state]').fill('DBSy');
   await page.locator('select[name=kind]').selectOption('Nova');

@@ -7,12 +7,12 @@ import { axe, crowd, numbersIn, openBrowser, pageOn, serve, Stage, stateOf, unti
 
 let browser: Browser;
 let stage: Stage;
-const keystone = '/instances/Keystone/openstack/keystone';
+const keystone = '/resources/Keystone/openstack/keystone';
 const paths = [
   '/',
-  '/machines',
-  '/machines/Keystone',
-  '/instances',
+  '/statemachines',
+  '/statemachines/Keystone',
+  '/resources',
   keystone,
   `${keystone}?seq=2`,
   `${keystone}/whatif?spec=replicas:%202`,
@@ -48,7 +48,7 @@ it('A3: without a script the overview, a machine and a resource say what they ha
   const { page, context } = await pageOn(browser, { javaScriptEnabled: false });
   await page.goto(`${stage.url}/`);
   expect(numbersIn(await page.locator('h1').textContent())).toEqual([3]);
-  await page.goto(`${stage.url}/machines/Keystone`);
+  await page.goto(`${stage.url}/statemachines/Keystone`);
   expect(await page.locator('a[data-state="Ready"]').getAttribute('aria-label')).toMatch(/^Ready\D+1\D*$/);
   await page.goto(stage.url + keystone);
   expect(await page.locator('#message.done').innerText()).toBe(await stage.message(keystone));
@@ -58,8 +58,8 @@ it('A3: without a script the overview, a machine and a resource say what they ha
 
 it('A4: in a diagram each state is drawn once, on the paper, with room for its text', async () => {
   const { page, context } = await pageOn(browser);
-  for (const { kind } of (await stage.json<{ items: { kind: string }[] }>('/machines')).items) {
-    await page.goto(`${stage.url}/machines/${kind}`);
+  for (const { kind } of (await stage.json<{ items: { kind: string }[] }>('/statemachines')).items) {
+    await page.goto(`${stage.url}/statemachines/${kind}`);
     const found = await page.evaluate(() => {
       const svg = document.querySelector<SVGSVGElement>('svg.diagram')!;
       const { width, height } = svg.viewBox.baseVal;
@@ -99,20 +99,20 @@ it('A4: in a diagram each state is drawn once, on the paper, with room for its t
 
 it('A7: a count in a diagram, the list behind it and the API agree', async () => {
   const { page, context } = await pageOn(browser);
-  await page.goto(`${stage.url}/machines/Keystone`);
+  await page.goto(`${stage.url}/statemachines/Keystone`);
   await page.locator('a[data-state="Ready"]').click();
   await page.locator('#rows').waitFor();
   expect(new URL(page.url()).search).toBe('?kind=Keystone&state=Ready');
   expect(await page.locator('#rows tr').count()).toBe(1);
   expect(numbersIn(await page.locator('#count').innerText())).toEqual([1]);
-  const { metadata } = await stage.json<{ metadata: { total: number } }>('/instances?kind=Keystone&state=Ready');
+  const { metadata } = await stage.json<{ metadata: { total: number } }>('/resources?kind=Keystone&state=Ready');
   expect(metadata.total).toBe(1);
   await context.close();
 });
 
 it('A11: replay ends where the resource is, and each step back shows the state of then', async () => {
   const { page, context } = await pageOn(browser);
-  const { items } = await stage.json<{ items: { to: string }[] }>('/instances/Keystone/openstack/keystone/history');
+  const { items } = await stage.json<{ items: { to: string }[] }>('/resources/Keystone/openstack/keystone/history');
   for (const [seq, { to }] of items.entries()) {
     await page.goto(`${stage.url}${keystone}?seq=${seq}`);
     expect(await page.locator('.diagram .here').getAttribute('data-state')).toBe(to);
@@ -136,7 +136,7 @@ it('A11: replay ends where the resource is, and each step back shows the state o
     { status: { machine: { history } } },
     { subresource: 'status' },
   );
-  await page.goto(`${stage.url}/instances/Memcached/openstack/old`);
+  await page.goto(`${stage.url}/resources/Memcached/openstack/old`);
   expect(await unknownTransitions.allTextContents()).toEqual(['Elsewhere']);
   expect(cr.metadata.name).toBe('old');
   await context.close();
@@ -161,7 +161,7 @@ it('A12: to ask what if writes nothing', async () => {
 
 it('A13: an address shows the same again', async () => {
   const { page, context } = await pageOn(browser);
-  for (const path of ['/instances?kind=Keystone&health=done', `${keystone}?seq=1`, '/machines/MariaDB']) {
+  for (const path of ['/resources?kind=Keystone&health=done', `${keystone}?seq=1`, '/statemachines/MariaDB']) {
     await page.goto(stage.url + path);
     const seen = (): Promise<string> => page.locator('main').innerText();
     const shape = (text: string): string => text.replaceAll(/\d+ (s|min)|\d\d:\d\d/g, 'then');
@@ -175,7 +175,7 @@ it('A13: an address shows the same again', async () => {
 
 it('A14: everything is reached with the keyboard alone', async () => {
   const { page, context } = await pageOn(browser);
-  await page.goto(`${stage.url}/instances`);
+  await page.goto(`${stage.url}/resources`);
   await page.keyboard.press('/');
   expect(await page.evaluate(() => document.activeElement?.id)).toBe('search');
   await page.keyboard.type('keystone');
@@ -183,7 +183,7 @@ it('A14: everything is reached with the keyboard alone', async () => {
   await page.waitForURL(/q=keystone/);
   await page.keyboard.press('?');
   await page.waitForURL(/help/);
-  await page.goto(`${stage.url}/machines/Keystone`);
+  await page.goto(`${stage.url}/statemachines/Keystone`);
   await page.locator('a[data-state="Pending"]').focus();
   await page.keyboard.press('ArrowDown');
   expect(await page.evaluate(() => document.activeElement?.getAttribute('data-state'))).toBe('SecretsReady');
@@ -210,7 +210,7 @@ it('A14: everything is reached with the keyboard alone', async () => {
 it('A15: a diagram goes along as SVG and PNG', async () => {
   const { page, context } = await pageOn(browser);
   for (const kind of ['MariaDB', 'Memcached', 'Keystone']) {
-    const text = await (await fetch(`${stage.url}/api/v1/machines/${kind}/diagram.svg`)).text();
+    const text = await (await fetch(`${stage.url}/api/v1/statemachines/${kind}/diagram.svg`)).text();
     expect(text).toBe(readFileSync(`visualizations/${kind.toLowerCase()}.svg`, 'utf8'));
     const parsed = await page.evaluate(
       (svg) => new DOMParser().parseFromString(svg, 'image/svg+xml').documentElement.nodeName,
@@ -260,7 +260,11 @@ it('A15: Mermaid reads what is exported for it', async () => {
       );
     }, text);
   expect(await read('stateDiagram-v2\n  a --> --> b')).toContain('Parse error');
-  for (const path of ['machines/MariaDB/diagram', 'machines/Memcached/diagram', `${keystone.slice(1)}/graph`]) {
+  for (const path of [
+    'statemachines/MariaDB/diagram',
+    'statemachines/Memcached/diagram',
+    `${keystone.slice(1)}/graph`,
+  ]) {
     const text = await (await fetch(`${stage.url}/api/v1/${path}.mmd`)).text();
     expect(await read(text), path).toMatch(/^stateDiagram/);
   }
@@ -271,11 +275,11 @@ it('A16: who may not see a kind finds nothing of it', async () => {
   const { page, context } = await pageOn(browser);
   stage.access = () => Promise.resolve({ ...everything, sees: (kind) => kind !== 'MariaDB' });
   try {
-    for (const path of ['/', '/instances', '/dependencies', keystone]) {
+    for (const path of ['/', '/resources', '/dependencies', keystone]) {
       await page.goto(stage.url + path);
       expect(await page.locator('main').innerText(), path).not.toContain('MariaDB/mariadb');
     }
-    expect((await page.goto(`${stage.url}/instances/MariaDB/openstack/mariadb`))?.status()).toBe(404);
+    expect((await page.goto(`${stage.url}/resources/MariaDB/openstack/mariadb`))?.status()).toBe(404);
   } finally {
     stage.access = () => Promise.resolve(everything);
   }
@@ -304,9 +308,9 @@ it('A17: a message that wants to be markup is text', async () => {
   );
   for (const path of [
     '/',
-    '/instances',
-    '/instances/Memcached/openstack/evil',
-    `/instances?q=${encodeURIComponent(evil.slice(0, 100))}`,
+    '/resources',
+    '/resources/Memcached/openstack/evil',
+    `/resources?q=${encodeURIComponent(evil.slice(0, 100))}`,
   ]) {
     await page.goto(stage.url + path);
     expect(await page.locator('img').count()).toBe(0);
@@ -355,9 +359,9 @@ it('A20: with 10,000 resources every page stays small', async () => {
   const { page, context } = await pageOn(browser);
   for (const path of [
     '/',
-    '/instances',
-    '/instances?q=cache-09',
-    '/machines/Memcached',
+    '/resources',
+    '/resources?q=cache-09',
+    '/statemachines/Memcached',
     '/dependencies',
     '/dependencies?namespace=ns-0',
   ]) {
@@ -365,7 +369,7 @@ it('A20: with 10,000 resources every page stays small', async () => {
     const nodes = await page.evaluate(() => document.querySelectorAll('*').length);
     expect(nodes, path).toBeLessThanOrEqual(1_500);
   }
-  await page.goto(`${http.url}/instances`);
+  await page.goto(`${http.url}/resources`);
   expect(numbersIn(await page.locator('#count').innerText())).toEqual([10_000]);
   await page.locator('[rel=next]').click();
   expect(await page.locator('#rows tr').first().textContent()).toContain('cache-');

@@ -24,7 +24,7 @@ try {
     const { waitingFor = '', progress } = statusOf(stage.cr('OpenStackControlPlane', 'cloud'));
     return /Neutron.*BackOff/.test(waitingFor) && progress === '8/9';
   });
-  await shoot('control-plane', '/instances/OpenStackControlPlane/openstack/cloud', 'light', 900);
+  await shoot('control-plane', '/resources/OpenStackControlPlane/openstack/cloud', 'light', 900);
   stage.world.faults.begin('image-missing:cloud-keystone-db-sync');
   const image = 'quay.io/openstack.kolla/keystone:2026.1-next';
   await stage.apply('OpenStackControlPlane', 'cloud', { ...cloud, keystone: { image } });
@@ -33,8 +33,8 @@ try {
     /BackOff/.test(statusOf(stage.cr('Keystone', 'cloud-keystone')).waitingFor ?? ''),
   );
   await shoot('overview', '/', 'light', 560);
-  await shoot('resource', '/instances/Keystone/openstack/cloud-keystone', 'light', 800);
-  await shoot('machine', '/machines/Keystone', 'dark', 900);
+  await shoot('resource', '/resources/Keystone/openstack/cloud-keystone', 'light', 800);
+  await shoot('machine', '/statemachines/Keystone', 'dark', 900);
 } finally {
   await browser.close();
   await stage.close();

@@ -172,7 +172,7 @@ it.each(causes)(
         );
       };
       await until(`the status reports ${JSON.stringify(cause)}`, hasCause);
-      const path = `/instances/${kind}/openstack/${name}`;
+      const path = `/resources/${kind}/openstack/${name}`;
       await page.goto(stage.url + path);
       const said = async (): Promise<string[]> => {
         let printed = '';

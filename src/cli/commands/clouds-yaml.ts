@@ -37,7 +37,7 @@ async function cloudsYaml(context: CommandContext, isInternal: boolean): Promise
   if (!all.some(({ summary }) => summary.kind === 'Keystone'))
     throw notReady('This namespace has no Keystone yet. To wait for it, run: kubectl openstack status --watch');
   const { cr, summary } = pickBehind(context, all, 'Keystone');
-  const { namespace, name, madeBy } = summary;
+  const { namespace, name, owner } = summary;
   const remedy = `To find the cause, run: kubectl openstack why -n ${namespace} keystone/${name}`;
   const stored = storedStatus(cr);
   const lack = stored?.conditions.find(({ type, status }) => needed.includes(type) && status !== 'True');
@@ -49,7 +49,7 @@ async function cloudsYaml(context: CommandContext, isInternal: boolean): Promise
   if (password === undefined) throw notReady(`Secret/${secret} does not exist or has no key '${key}'.\n${remedy}`);
   const publicUrl = isInternal ? undefined : status.publicEndpoint;
   const url = publicUrl ?? status.apiEndpoint;
-  const cloud = madeBy?.name ?? name;
+  const cloud = owner?.name ?? name;
   // Of its own authority nobody else knows.
   const isOwn = publicUrl === undefined && url.startsWith('https:');
   const login = {

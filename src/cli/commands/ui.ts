@@ -18,7 +18,7 @@ export const uiCommand: CommandDefinition<{ port: number }> = {
     const problem = await lackOf(client, home);
     if (problem !== undefined) {
       const sandbox = "If you use the sandbox, open the URL that 'npm start' printed instead.";
-      throw new CommandError([problem.about, ...problem.commands.map((line) => `  ${line}`), sandbox].join('\n'));
+      throw new CommandError([problem.description, ...problem.commands.map((line) => `  ${line}`), sandbox].join('\n'));
     }
     const url = `http://127.0.0.1:${port}`;
     const closed = new AbortController();

@@ -15,7 +15,7 @@ export function refuseUnsupported(type: ResourceType, object: KubeObject): void 
       break;
     case 'StatefulSet.apps':
       if (spec['podManagementPolicy'] === 'Parallel' && recordAt(spec, 'updateStrategy')['type'] !== 'OnDelete') {
-        throw unsupported('podManagementPolicy: Parallel with another updateStrategy than OnDelete');
+        throw unsupported('podManagementPolicy: Parallel with an updateStrategy other than OnDelete');
       }
       refuseOther(recordAt(spec, 'updateStrategy', 'rollingUpdate'), 'partition', 0);
       refuseOther(recordAt(spec, 'persistentVolumeClaimRetentionPolicy'), 'whenDeleted', 'Retain');
@@ -23,7 +23,8 @@ export function refuseUnsupported(type: ResourceType, object: KubeObject): void 
       break;
     case 'DaemonSet.apps':
       refuseOther(recordAt(spec, 'updateStrategy', 'rollingUpdate'), 'maxSurge', 0);
-      if (recordAt(spec, 'template', 'spec')['affinity'] !== undefined) throw unsupported('affinity of a DaemonSet');
+      if (recordAt(spec, 'template', 'spec')['affinity'] !== undefined)
+        throw unsupported('affinity in a DaemonSet Pod template');
       break;
     case 'Node.':
       for (const { effect } of recordsAt(spec, 'taints')) {

@@ -93,7 +93,7 @@ export class WatchStream implements AsyncIterableIterator<WatchEvent> {
   }
 
   #versionFrom(text: string): number {
-    if (text === '' || text === '0') throw unsupported('a watch without a version to begin at');
+    if (text === '' || text === '0') throw unsupported('watches without a starting resourceVersion');
     const version = Number(text);
     if (!/^\d+$/.test(text)) throw badRequest(`Invalid value: "${text}": resourceVersion`);
     return version;

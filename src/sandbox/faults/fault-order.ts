@@ -12,45 +12,51 @@ export type FaultName = keyof typeof faultNames;
 
 /** What can go wrong on demand, in words for the help text. */
 export const faultNames = {
-  'image-missing': 'COMPONENT: no registry has its image',
-  'pod-crash': 'COMPONENT: its containers exit with an error soon after each start',
-  'pod-oom': 'COMPONENT: its containers need more memory than they may have, and are killed soon after each start',
-  'pod-not-ready': 'COMPONENT: its Pods run and are never ready',
-  'pod-evicted': 'COMPONENT: its nodes run out of memory: they evict its Pods, and take no new ones',
-  'job-fail': 'COMPONENT[,times=N]: its Job fails, each time or the first N times',
-  'job-hang': 'COMPONENT: its Job never ends',
-  'node-lost': 'NODE: nobody hears of it any more; its Pods are not ready, and after half a minute evicted',
-  'volume-lost': 'CLAIM: the volume of this claim is lost, until the fault ends or the claim is made again',
-  'quota-exceeded': '[RESOURCE]: no new Pods are let in, or secrets, persistentvolumeclaims …: the quota is used up',
-  'webhook-dead': '[RESOURCE]: a webhook that is asked about new Pods, or others, does not answer',
-  slow: '[FACTOR]: everything on the nodes takes 10 times as long, or FACTOR times',
-  'api-409': '[SHARE]: the operator’s writes meet a conflict, half of them or this share',
-  'api-410': 'watches and pages expire, every two seconds',
-  'api-429': '[SHARE]: the operator’s requests are asked to come back in a second',
-  'api-500': '[SHARE]: the operator’s requests fail, and nothing is done',
-  'api-timeout-before': '[SHARE]: the operator’s requests are never answered, and nothing is done',
-  'api-timeout-after': '[SHARE]: the operator’s requests are never answered, and yet done',
-  'watch-stop': 'the operator’s watches say nothing more',
-  'watch-drop': 'the operator’s watches are cut every two seconds',
-  'watch-repeat': 'the operator’s watches say everything twice',
+  'image-missing': 'COMPONENT: Image pulls fail for the component',
+  'pod-crash': 'COMPONENT: The component’s containers crash shortly after each start',
+  'pod-oom': 'COMPONENT: The component’s containers are OOM-killed shortly after each start',
+  'pod-not-ready': 'COMPONENT: The component’s Pods run but never become ready',
+  'pod-evicted': 'COMPONENT: Nodes under memory pressure evict the component’s Pods and accept no new Pods',
+  'job-fail': 'COMPONENT[,times=N]: The component’s Job fails on every attempt, or for its first N Pods',
+  'job-hang': 'COMPONENT: The component’s Job never completes',
+  'node-lost': 'NODE: The node becomes unreachable. Its Pods become not ready and are evicted after 30 seconds',
+  'volume-lost':
+    'PVC: The PersistentVolumeClaim is in the phase Lost until you remove the fault or the PVC is recreated',
+  'quota-exceeded':
+    '[RESOURCE]: An exhausted quota rejects new objects of a resource type, such as secrets. Defaults to pods',
+  'webhook-dead':
+    '[RESOURCE]: An unreachable admission webhook blocks new objects of a resource type. Defaults to pods',
+  slow: '[FACTOR]: Operations on the nodes take FACTOR times as long. Defaults to 10',
+  'api-409': '[RATE]: This fraction of the operator’s writes fails with 409 Conflict. Defaults to 0.5',
+  'api-410': 'Resource versions for watches and paginated lists expire every 2 seconds (410 Gone)',
+  'api-429': '[RATE]: This fraction of the operator’s requests fails with 429 Too Many Requests. Defaults to 0.5',
+  'api-500': '[RATE]: This fraction of the operator’s requests fails with 500 Internal Server Error. Defaults to 0.5',
+  'api-timeout-before':
+    '[RATE]: This fraction of the operator’s requests times out without taking effect. Defaults to 0.5',
+  'api-timeout-after':
+    '[RATE]: This fraction of the operator’s requests takes effect but gets no response. Defaults to 0.5',
+  'watch-stop': 'The operator’s watches stay open but deliver no events',
+  'watch-drop': 'The operator’s watches are disconnected every 2 seconds',
+  'watch-repeat': 'The operator’s watches deliver every event twice',
 } as const;
 
 /** Reads an order; `BadRequest` says what would be right. */
 export function orderFrom(text: string): FaultOrder {
   const [name = '', rest = ''] = text.split(/:(.*)/s);
   if (!(name in faultNames)) {
-    throw badRequest(`there is no fault '${name}'; there are ${Object.keys(faultNames).join(', ')}`);
+    throw badRequest(`Unknown fault '${name}'. Valid faults: ${Object.keys(faultNames).join(', ')}`);
   }
   const [of, ...options] = rest.split(',').filter((part) => part !== '');
   const times = options.find((option) => option.startsWith('times='))?.slice('times='.length);
-  if (times !== undefined && !/^\d+$/.test(times)) throw badRequest(`times is a whole number, not '${times}'`);
+  if (times !== undefined && !/^\d+$/.test(times))
+    throw badRequest(`times must be a non-negative integer, but is '${times}'`);
   const needsName = wantedBy(name as FaultName);
   if (needsName !== undefined && of === undefined)
-    throw badRequest(`${name} wants to know which: ${name}:${needsName}`);
+    throw badRequest(`The fault ${name} requires a target. Use ${name}:${needsName}`);
   return { name: name as FaultName, of, times: times === undefined ? undefined : Number(times) };
 }
 
 /** What a fault cannot do without: `COMPONENT`, `NODE` … */
 export function wantedBy(name: FaultName): string | undefined {
-  return faultNames[name].match(/^[A-Z]+/)?.[0];
+  return faultNames[name].match(/^[A-Z]{2,}/)?.[0];
 }

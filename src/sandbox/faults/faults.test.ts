@@ -110,7 +110,7 @@ it('a fault of a component that there is not says so, and names those that there
   const { clock, faults, api } = await running();
   faults.begin('pod-crash:apii');
   faults.begin('pod-crash:api');
-  expect(faults.doubts).toEqual([mentioning('pod-crash:apii', 'keystone-api')]);
+  expect(faults.warnings).toEqual([mentioning('pod-crash:apii', 'keystone-api')]);
   api.create(
     Builtin.Pod,
     object(Builtin.Pod, 'late', {
@@ -119,7 +119,7 @@ it('a fault of a component that there is not says so, and names those that there
     }),
   );
   await clock.advance(1000);
-  expect(faults.doubts).toEqual([]);
+  expect(faults.warnings).toEqual([]);
 });
 
 it.each([

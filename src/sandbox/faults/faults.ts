@@ -32,13 +32,15 @@ export class Faults {
   }
 
   /** What is to be said of faults that go on and do nothing: there is no component of that name. */
-  get doubts(): readonly string[] {
+  get warnings(): readonly string[] {
     const there = componentsIn(this.#api);
     const names = listOf(new Set(there.map((each) => each.at(-1) ?? '')));
     return [...this.#active].flatMap(([text, { order }]) =>
       wantedBy(order.name) !== 'COMPONENT' || there.some((each) => each.includes(order.of ?? ''))
         ? []
-        : [`${text} does nothing yet: there is no component '${order.of}'; there are ${names}`],
+        : [
+            `The fault ${text} has no effect yet because no component is named '${order.of}'. Existing components: ${names}`,
+          ],
     );
   }
 
@@ -70,7 +72,7 @@ export class Faults {
       case 'image-missing':
         return this.#pods(of, { imageMissing: true });
       case 'pod-crash':
-        return this.#pods(of, { crash: true, log: 'the sandbox was asked to crash this' });
+        return this.#pods(of, { crash: true, log: 'Simulated crash (sandbox fault pod-crash)' });
       case 'pod-oom':
         return this.#pods(of, OUT_OF_MEMORY);
       case 'pod-evicted':
@@ -80,7 +82,7 @@ export class Faults {
       case 'job-hang':
         return this.#pods(of, { hang: true });
       case 'job-fail':
-        return this.#pods(of, { exitCode: 1, log: 'the sandbox was asked to let this fail' }, times);
+        return this.#pods(of, { exitCode: 1, log: 'Simulated failure (sandbox fault job-fail)' }, times);
       case 'slow':
         this.#slowness = Number(of === '' ? 10 : of);
         return () => (this.#slowness = 1);
@@ -145,7 +147,9 @@ export class Faults {
     const nodes = this.#api.store.list(Builtin.Node);
     const node = nodes.find(({ metadata }) => metadata.name === name);
     if (node === undefined) {
-      throw badRequest(`there is no Node '${name}'; there are ${listOf(nodes.map(({ metadata }) => metadata.name))}`);
+      throw badRequest(
+        `Node '${name}' does not exist. Existing nodes: ${listOf(nodes.map(({ metadata }) => metadata.name))}`,
+      );
     }
     const reach = this.#kubelet.lose(name);
     const welcome = missNode(this.#api, node);
@@ -159,7 +163,8 @@ export class Faults {
   #refuse(plural: string, refusal: (type: ResourceType, name: string) => Error): () => void {
     const resource = plural === '' ? 'pods' : plural;
     const known = this.#api.registry.all().map(({ type }) => resourceName(type));
-    if (!known.includes(resource)) throw badRequest(`there is no resource '${resource}'; there are ${listOf(known)}`);
+    if (!known.includes(resource))
+      throw badRequest(`Unknown resource type '${resource}'. Valid types: ${listOf(known)}`);
     const gate = (type: ResourceType, name: string): void => {
       if (resourceName(type) === resource) throw refusal(type, name);
     };
@@ -175,7 +180,7 @@ export class Faults {
     );
     if (found.length === 0) {
       const names = listOf(all.map(({ metadata }) => metadata.name));
-      throw badRequest(`there is no PersistentVolumeClaim '${claim}'; there are ${names}`);
+      throw badRequest(`PersistentVolumeClaim '${claim}' does not exist. Existing PVCs: ${names}`);
     }
     const setPhase = (phase: string): void => {
       for (const { metadata } of found) {

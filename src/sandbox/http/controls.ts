@@ -16,17 +16,24 @@ export function control(faults: Faults, method: string, path: string): object | 
       return { ...stateOf(faults), known: faultNames };
     case 'PUT':
     case 'POST':
-      if (order === '') throw new Refusal('BadRequest', `which fault? PUT ${ROOT}/NAME[:WHAT][,times=N]`, 400);
+      if (order === '')
+        throw new Refusal('BadRequest', `A fault name is required. Use PUT ${ROOT}/NAME[:TARGET][,times=N]`, 400);
       faults.begin(order);
       return stateOf(faults);
     case 'DELETE':
       if (!faults.end(order === '' ? undefined : order) && order !== '') throw notServed();
       return stateOf(faults);
     default:
-      throw new Refusal('Unsupported', `${method} is not for ${ROOT}`, 405, undefined, 'MethodNotAllowed');
+      throw new Refusal(
+        'Unsupported',
+        `${ROOT} does not support the method ${method}. Use GET, PUT or DELETE`,
+        405,
+        undefined,
+        'MethodNotAllowed',
+      );
   }
 }
 
-function stateOf({ list, doubts }: Faults): object {
-  return { active: list, ...(doubts.length === 0 ? {} : { doubts }) };
+function stateOf({ list, warnings }: Faults): object {
+  return { active: list, ...(warnings.length === 0 ? {} : { warnings }) };
 }

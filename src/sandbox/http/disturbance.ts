@@ -19,14 +19,14 @@ export async function disturbed(
   const strikes = (name: FaultName): boolean => api.random.fraction() < faults.shareOf(name);
   if (strikes('api-timeout-before')) return never(call);
   if (strikes('api-500'))
-    throw new Refusal('ServerError', 'Internal error occurred: the sandbox was asked to fail', 500);
+    throw new Refusal('ServerError', 'Internal error occurred: simulated error (sandbox fault api-500)', 500);
   if (strikes('api-429')) {
-    const why = 'the sandbox was asked to be busy';
+    const why = 'Simulated rate limit (sandbox fault api-429)';
     throw new Refusal('TooManyRequests', why, 429, { retryAfterSeconds: 1 });
   }
   const isWrite = call.method === 'PUT' || call.method === 'PATCH' || call.method === 'POST';
   if (isWrite && strikes('api-409')) {
-    throw new Refusal('Conflict', 'Operation cannot be fulfilled: the sandbox was asked for a conflict', 409, {});
+    throw new Refusal('Conflict', 'Operation cannot be fulfilled: simulated conflict (sandbox fault api-409)', 409, {});
   }
   const reply = await answer();
   if (reply.events !== undefined) return { ...reply, events: disturbedEvents(api, faults, call, reply.events) };
@@ -62,10 +62,10 @@ async function* disturbedEvents(
   }
 }
 
-/** Until the client has gone. */
+/** Until The client disconnected. */
 function never({ signal }: Pick<Call, 'signal'>): Promise<never> {
   return new Promise((_, reject) => {
-    const gone = (): void => reject(new Refusal('Timeout', 'the client has gone', 504));
+    const gone = (): void => reject(new Refusal('Timeout', 'The client disconnected', 504));
     if (signal.aborted) gone();
     else signal.addEventListener('abort', gone, { once: true });
   });

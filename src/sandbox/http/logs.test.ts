@@ -4,7 +4,7 @@ import { logOf } from './logs.ts';
 const ended = { exitCode: 1, message: 'no room' };
 
 it.each([
-  { state: { running: {} }, query: '', says: 'runs no program' },
+  { state: { running: {} }, query: '', says: 'does not run containers' },
   { state: { terminated: ended }, query: '', says: 'no room' },
   { state: { running: {} }, lastState: { terminated: ended }, query: 'container=api&previous=true', says: 'no room' },
 ])('tells of a container with $state, asked for "$query": $says', ({ query, says, ...status }) => {

@@ -14,7 +14,7 @@ export function logOf(pod: KubeObject, query: URLSearchParams): string {
   if (isPrevious && terminated === undefined)
     throw badRequest(`previous terminated container "${wanted}" in pod "${name}" not found`);
   if (terminated !== undefined)
-    return `${String(terminated['message'] ?? 'the sandbox runs no program: this one counts as ended well')}\n`;
-  if (running !== undefined) return 'the sandbox runs no program: a real one would tell here what it does\n';
+    return `${String(terminated['message'] ?? 'The sandbox does not run containers, so there are no logs. This simulated container has exited.')}\n`;
+  if (running !== undefined) return 'The sandbox does not run containers, so there are no logs.\n';
   throw badRequest(`container "${wanted}" in pod "${name}" is waiting to start`);
 }

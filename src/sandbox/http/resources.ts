@@ -77,7 +77,7 @@ export async function handle(api: SandboxApi, call: Call): Promise<Reply> {
     return { code: 200, body: {}, text: logOf(api.get(found.served.type, refOf(target, name ?? '')), call.query) };
   if (subresource !== undefined && subresource !== 'status') {
     const why = OF_PROGRAMS.has(subresource)
-      ? ': nothing runs in its Pods; `kubectl describe pod` tells how they ended'
+      ? ', because simulated Pods run no processes. Use `kubectl describe pod` to see the container status'
       : '';
     throw unsupported(`the subresource ${subresource} of ${resourceName(found.asked)}${why}`);
   }

@@ -11,7 +11,7 @@ const ANSWERS = [
     apiVersion: 'authorization.k8s.io/v1',
     kind: 'SelfSubjectAccessReview',
     plural: 'selfsubjectaccessreviews',
-    status: { allowed: true, reason: 'the sandbox has no accounts' },
+    status: { allowed: true, reason: 'The sandbox allows all requests' },
   },
   {
     apiVersion: 'authorization.k8s.io/v1',

@@ -230,7 +230,7 @@ export class Kubelet {
     if (neverReady === true) {
       run.ready = false;
       if (hasProbe(pod))
-        warn(this.#api, pod, 'Unhealthy', 'Readiness probe failed: the sandbox was asked for this', 'kubelet');
+        warn(this.#api, pod, 'Unhealthy', 'Readiness probe failed: simulated failure (sandbox fault)', 'kubelet');
     }
     if (hang === true) run.endsAt = undefined;
     else if (crash === true || evicted === true) run.endsAt = now + (runMs ?? this.#delay('crash'));

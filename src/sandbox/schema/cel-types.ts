@@ -14,7 +14,7 @@ export type CelType =
 export function celTypeOf(node: Node, isRoot = false): CelType {
   if (node.nullable) throw unsupported('CEL rules on values that may be null');
   if (node.types.length === 2) return { is: 'int or string' };
-  if (node.types.length !== 1 || node.preserves) throw unsupported('CEL rules on values of any type');
+  if (node.types.length !== 1 || node.preserves) throw unsupported('CEL rules on untyped values');
   const [type = 'string'] = node.types;
   switch (type) {
     case 'object':
@@ -32,7 +32,7 @@ export function celTypeOf(node: Node, isRoot = false): CelType {
       return { is: 'bool' };
     case 'string':
       // Dates are values of their own in CEL.
-      if (/date/.test(node.format)) throw unsupported(`CEL rules on texts of the format ${node.format}`);
+      if (/date/.test(node.format)) throw unsupported(`CEL rules on strings with the format ${node.format}`);
       return { is: 'string' };
   }
 }

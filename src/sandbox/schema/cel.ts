@@ -25,7 +25,7 @@ export class CelError extends Error {
  */
 export function compileRule(rule: string, node: Node, isRoot: boolean): Program {
   const { type, run, usesOldSelf } = compiled(rule, node, isRoot);
-  if (type.is !== 'bool') throw unsupported(`the CEL rule ${rule}: it is no yes or no`);
+  if (type.is !== 'bool') throw unsupported(`the CEL rule ${rule}, which does not return a boolean`);
   return { usesOldSelf, run: (now, before) => run({ self: now, oldSelf: before }) as boolean };
 }
 
@@ -36,7 +36,7 @@ export function compileMessage(
   isRoot: boolean,
 ): (self: unknown, oldSelf: unknown) => string | undefined {
   const { type, run } = compiled(expression, node, isRoot);
-  if (type.is !== 'string') throw unsupported(`the messageExpression ${expression}: it is no text`);
+  if (type.is !== 'string') throw unsupported(`the messageExpression ${expression}, which does not return a string`);
   return (now, before) => {
     try {
       const said = (run({ self: now, oldSelf: before }) as string).trim();
@@ -106,7 +106,7 @@ class Compiler {
         const items = node.args.map((item) => this.compile(item, scope));
         const [first] = items;
         if (first === undefined || !items.every(({ type }) => isSameType(type, first.type)))
-          this.#refuse('a mixed list');
+          this.#refuse('lists with mixed types');
         return { type: { is: 'list', items: first?.type ?? STRING }, run: (env) => items.map(({ run }) => run(env)) };
       }
       case '!_': {
@@ -133,7 +133,7 @@ class Compiler {
         return this.#in(node.args, scope);
       case '+': {
         const [a, b] = node.args.map((arg) => this.compile(arg, scope));
-        if (a?.type.is !== 'string' || b?.type.is !== 'string') return this.#refuse('+ of anything but texts');
+        if (a?.type.is !== 'string' || b?.type.is !== 'string') return this.#refuse('operator + on non-string values');
         return { type: STRING, run: (env) => `${a.run(env) as string}${b.run(env) as string}` };
       }
       case 'call':
@@ -236,7 +236,7 @@ class Compiler {
     if (args.length !== 1 || first === undefined) return this.#refuse(`function ${name}`);
     if (name === 'has') {
       const { op, args: parts } = first as Ast;
-      if (op !== '.') return this.#refuse('has() of no field');
+      if (op !== '.') return this.#refuse('has() without a field selection');
       const from = this.compile(parts[0], scope);
       const field = parts[1];
       const type = fieldOf(from.type, field) ?? this.#refuse(`the field ${field}`);
@@ -270,7 +270,7 @@ class Compiler {
     const arg = this.compile(first, scope);
     if (name === 'matches' && self.type.is === 'string') {
       const { op, args: pattern } = first as Ast;
-      if (op !== 'value' || typeof pattern !== 'string') return this.#refuse('matches() of what is no literal');
+      if (op !== 'value' || typeof pattern !== 'string') return this.#refuse('matches() with a non-literal pattern');
       const regExp = regExpFor(pattern);
       return { type: BOOL, run: (env) => regExp.test(self.run(env) as string) };
     }
@@ -309,7 +309,7 @@ class Compiler {
 
   #bool(ast: ASTNode, scope: Scope): Run {
     const { type, run } = this.compile(ast, scope);
-    if (type.is !== 'bool') this.#refuse(`${type.is} as a yes or no`);
+    if (type.is !== 'bool') this.#refuse(`${type.is} used as a boolean`);
     return run;
   }
 

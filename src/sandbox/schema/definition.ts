@@ -47,7 +47,7 @@ function compile(version: JsonObject): ObjectSchema {
   }
   const source = recordAt(version, 'schema')['openAPIV3Schema'];
   const root = nodeOf(source, 'the object');
-  if (root.types[0] !== 'object') throw unsupported('custom resources without a schema of an object');
+  if (root.types[0] !== 'object') throw unsupported('CRDs whose root schema is not an object');
   checkDefaults(root, '');
   const hasStatus = recordAt(version, 'subresources')['status'] !== undefined;
   return { root, rules: ruleTreeOf(root), hasStatus, scale: scalePathsOf(version) };
@@ -62,7 +62,7 @@ function checkDefaults(node: Node, path: string): void {
       ...checkLists(node.default, node, path),
       ...(rules === undefined ? [] : checkRules(node.default, NONE, rules).errors),
     ][0];
-    if (wrong !== undefined) throw unsupported(`a default that its schema refuses: ${path}: ${wrong.message}`);
+    if (wrong !== undefined) throw unsupported(`a default value that violates its schema: ${path}: ${wrong.message}`);
   }
   for (const [name, inner] of node.properties) checkDefaults(inner, path === '' ? name : `${path}.${name}`);
   if (node.values !== undefined) checkDefaults(node.values, `${path}.*`);

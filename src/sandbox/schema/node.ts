@@ -105,7 +105,7 @@ function within(schema: JsonObject, key: string, path: string): Node | undefined
 function typesOf(schema: JsonObject, path: string): SchemaType[] {
   const type = schema['type'] as SchemaType | undefined;
   if (schema['x-kubernetes-int-or-string'] === true) {
-    if (type !== undefined) throw unsupported(`a type beside x-kubernetes-int-or-string at ${path}`);
+    if (type !== undefined) throw unsupported(`type together with x-kubernetes-int-or-string at ${path}`);
     return ['integer', 'string'];
   }
   if (type === undefined) {
@@ -114,7 +114,7 @@ function typesOf(schema: JsonObject, path: string): SchemaType[] {
   }
   if (!TYPES.has(type)) throw unsupported(`type: ${type} in the schema at ${path}`);
   if (type === 'object' && schema['properties'] !== undefined && schema['additionalProperties'] !== undefined) {
-    throw unsupported(`properties beside additionalProperties at ${path}`);
+    throw unsupported(`properties together with additionalProperties at ${path}`);
   }
   if (type === 'array' && schema['items'] === undefined) throw unsupported(`an array without items at ${path}`);
   return [type];
@@ -125,7 +125,7 @@ function boundsOf(schema: JsonObject, types: readonly SchemaType[], path: string
   for (const key of BOUNDS) {
     const bound = schema[key];
     if (bound === undefined) continue;
-    if (types.length !== 1 && NUMERIC.has(key)) throw unsupported(`${key} without one type at ${path}`);
+    if (types.length !== 1 && NUMERIC.has(key)) throw unsupported(`${key} without a single type at ${path}`);
     if (types[0] === 'integer' && typeof bound === 'number' && !Number.isSafeInteger(bound)) {
       throw unsupported(`${key}: ${bound} of an integer at ${path}`);
     }
@@ -137,12 +137,12 @@ function boundsOf(schema: JsonObject, types: readonly SchemaType[], path: string
 function formatOf(schema: JsonObject, types: readonly SchemaType[], path: string): string {
   const format = schema['format'];
   if (typeof format !== 'string') return '';
-  if (types.length !== 1) throw unsupported(`a format without one type at ${path}`);
+  if (types.length !== 1) throw unsupported(`a format without a single type at ${path}`);
   return isCheckedFormat(format, types[0] ?? 'object', path) ? format : '';
 }
 
 function checkList(node: Node, path: string): void {
-  if (schemaIsNoList(node)) throw unsupported(`x-kubernetes-list-type of what is no list at ${path}`);
+  if (schemaIsNoList(node)) throw unsupported(`x-kubernetes-list-type on a non-array field at ${path}`);
   if (!['atomic', 'set', 'map'].includes(node.list))
     throw unsupported(`x-kubernetes-list-type ${node.list} at ${path}`);
   if (node.list !== 'map') return;

@@ -57,7 +57,7 @@ function translate(source: string): RegExp {
   try {
     return new RegExp(out, ignoreCase ? 'iu' : 'u');
   } catch {
-    return refuse('something');
+    return refuse('the syntax');
   }
 }
 

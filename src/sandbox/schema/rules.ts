@@ -41,7 +41,7 @@ export function ruleTreeOf(node: Node, isRoot = true, hasOld = true): RuleTree |
     rules: node.rules.map((source) => {
       const program = compileRule(checked(source).rule, node, isRoot);
       if (program.usesOldSelf && !hasOld)
-        throw unsupported(`oldSelf in items that cannot be told apart: ${source.rule}`);
+        throw unsupported(`oldSelf in list items that have no map keys: ${source.rule}`);
       const { messageExpression } = source;
       const message = messageExpression === undefined ? undefined : compileMessage(messageExpression, node, isRoot);
       return { source, program, message };

@@ -36,9 +36,7 @@ export const everything: Reader = { sees: () => true, lists: () => Promise.resol
 /** Where nobody else can come: the sandbox, on loopback. */
 export const everybody: Access = (request) => {
   const refused = refusalOnLoopback(request.headers);
-  return refused === undefined
-    ? Promise.resolve(everything)
-    : Promise.reject(new Problem(403, 'Not from here', refused));
+  return refused === undefined ? Promise.resolve(everything) : Promise.reject(new Problem(403, 'Forbidden', refused));
 };
 
 /** The same objects under their older name: what `kubectl get events` asks for, and what roles speak of. */

@@ -64,10 +64,11 @@ export function clusterAccess({ client, clock, view }: ClusterAccessOptions): Ac
 
   return async (request) => {
     const token = tokenOf(request);
-    if (token === undefined) throw new Problem(401, 'Who are you?', 'send a bearer token, or sign in');
+    if (token === undefined)
+      throw new Problem(401, 'Unauthorized', 'Authentication is required. Send a bearer token, or sign in.');
     const user = await userOf(token);
     if (user === undefined)
-      throw new Problem(401, 'Who are you?', 'the API server does not know this token, or it has expired');
+      throw new Problem(401, 'Unauthorized', 'The token is invalid or has expired. Create a new token.');
     const seen = new Set<string>();
     await Promise.all(
       view.kinds.map(async (kind) => {

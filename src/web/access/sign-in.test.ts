@@ -72,7 +72,7 @@ describe('signing in', () => {
   it('is asked of who opens a page, and said to who asks the API', async () => {
     const page = await fetch(`${server.url}/`, { redirect: 'manual' });
     expect([page.status, page.headers.get('location')]).toEqual([303, '/sign-in']);
-    const api = await fetch(`${server.url}/api/v1/instances`);
+    const api = await fetch(`${server.url}/api/v1/resources`);
     expect([api.status, api.headers.get('content-type')]).toEqual([401, 'application/problem+json; charset=utf-8']);
     expect((await fetch(`${server.url}/sign-in`)).status).toBe(200);
   });
@@ -85,7 +85,7 @@ describe('signing in', () => {
     expect(cookie).toMatch(/SameSite=Strict/);
     const [pair = ''] = cookie.split(';');
     expect((await fetch(`${server.url}/`, { headers: { Cookie: pair } })).status).toBe(200);
-    expect((await fetch(`${server.url}/api/v1/instances`, { headers: { Authorization: 'Bearer good' } })).status).toBe(
+    expect((await fetch(`${server.url}/api/v1/resources`, { headers: { Authorization: 'Bearer good' } })).status).toBe(
       200,
     );
   });

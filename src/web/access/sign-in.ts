@@ -34,7 +34,7 @@ export function mountSignIn(app: Express, clock: Clock, access: Access, send: Se
       const given = typeof token === 'string' ? token.trim() : '';
       if (!/^[\w.~+/=-]{1,16384}$/.test(given)) {
         response.status(400);
-        await send(request, response, signIn('That is no token: it is one long word of letters, digits and dots.'));
+        await send(request, response, signIn('The token format is invalid. Paste the complete token, without spaces.'));
         return;
       }
       request.headers.authorization = `Bearer ${given}`;
@@ -45,7 +45,7 @@ export function mountSignIn(app: Express, clock: Clock, access: Access, send: Se
       } catch (error) {
         if (!(error instanceof Problem) || error.status !== 401) throw error;
         response.status(401);
-        await send(request, response, signIn(`It was not taken: ${error.message}.`));
+        await send(request, response, signIn(`Sign-in failed. ${error.message}`));
         return;
       }
       response.redirect(303, '/');
@@ -58,8 +58,8 @@ export function mountSignIn(app: Express, clock: Clock, access: Access, send: Se
 }
 
 const over =
-  'Your session is over: its time was up, its token has expired, or another process of the operator answers now, which does ' +
-  'not know it. Sign in again.';
+  'Your session is no longer valid. The session or its token expired, or you are connected to a different operator ' +
+  'process. Sign in again.';
 
 async function isRefused(access: Access, request: Request): Promise<boolean> {
   try {
@@ -89,7 +89,11 @@ function options(request: Request) {
 function sameOrigin(request: Request, _response: Response, next: NextFunction): void {
   const origin = request.get('Origin');
   const isSame = origin !== undefined && URL.canParse(origin) && new URL(origin).host === request.get('Host');
-  next(isSame ? undefined : new Problem(403, 'Not from here', 'sign in on this page itself'));
+  next(
+    isSame
+      ? undefined
+      : new Problem(403, 'Forbidden', 'Cross-origin requests are not allowed. Use the form in the web UI.'),
+  );
 }
 
 function signIn(trouble?: string): Page {
@@ -99,7 +103,10 @@ function signIn(trouble?: string): Page {
       <label>Token<input type="password" name="token" autocomplete="off" required size="60" /></label>
       <p><button>Sign in</button></p>
     </form>
-    <p class="note">You see the resources that this token may list. A ServiceAccount's token:</p>
-    <pre>kubectl create token NAME -n NAMESPACE</pre>`;
+    <p class="note">
+      The web UI shows only the resources that your token has permission to list. To create a token for a
+      ServiceAccount, run:
+    </p>
+    <pre>kubectl create token SERVICEACCOUNT -n NAMESPACE</pre>`;
   return { title: 'Sign in', path: '/sign-in', body };
 }

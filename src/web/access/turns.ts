@@ -22,8 +22,8 @@ export class Turns {
     else
       throw new Problem(
         429,
-        'Too many questions',
-        `${atOnce + mostWaiting} of yours are open; ask again when one is answered`,
+        'Too many requests',
+        `You already have ${atOnce + mostWaiting} requests in progress. Retry after one of them completes.`,
       );
     try {
       return await answer();

@@ -24,7 +24,10 @@ export function openApi(prefix: string, routes: readonly Route[]): object {
           : { requestBody: { content: { 'application/json': { schema: schemaOf(body, 'input') } } } }),
         responses: {
           200: { description: about, content },
-          default: { description: 'What is wrong, and what to do', content: { 'application/problem+json': {} } },
+          default: {
+            description: 'Error, in the problem details format of RFC 9457',
+            content: { 'application/problem+json': {} },
+          },
         },
       },
     };

@@ -7,7 +7,7 @@ import { Dependencies, dependenciesOf } from '../dependencies.ts';
 import { mermaidOf } from '../diagram/mermaid.ts';
 import { renderSvg, type Overlay } from '../diagram/svg.ts';
 import { Told, toldIn } from '../events.ts';
-import { Filter, page, Summary } from '../instances.ts';
+import { Filter, page } from '../instances.ts';
 import { countsOf, countsOverlay, coverageOverlay, historyOf, liveOverlay } from '../overlay.ts';
 import { sendText } from '../send.ts';
 import { BadQuestion, predict, Prediction, Question } from '../whatif.ts';
@@ -15,44 +15,8 @@ import { Why, waysOf, whyOf } from '../why.ts';
 import { openApi } from './openapi.ts';
 import { Problem, sendProblem } from './problem.ts';
 import type { Asked, Route } from './route.ts';
+import { hidden, History, Instance, List, Machine } from './schemas.ts';
 
-const Machine = z.object({
-  kind: z.string(),
-  version: z.int(),
-  hash: z.string().describe('Of its states and arrows'),
-  states: z.array(z.string()),
-  coverage: z
-    .object({ arrows: z.int(), byFacts: z.int(), restored: z.int() })
-    .optional()
-    .describe('Arrows that the model tests have followed'),
-  counts: z.record(z.string(), z.int()).describe('State → resources in it'),
-});
-const History = z.object({
-  items: z.array(z.object({ at: z.string(), from: z.string(), to: z.string(), why: z.string() })),
-});
-const hidden = z.array(z.string()).describe('Kinds that are left out, because who asks may not list them there');
-const Instance = Summary.extend({
-  conditions: z.array(
-    z.object({
-      type: z.string(),
-      status: z.string(),
-      reason: z.string(),
-      message: z.string(),
-      lastTransitionTime: z.string(),
-      observedGeneration: z.int().optional(),
-    }),
-  ),
-  snapshot: z.object({ value: z.unknown(), status: z.string(), context: z.object({}) }).describe("XState's shape"),
-});
-const List = z.object({
-  items: z.array(Summary),
-  metadata: z.object({
-    resourceVersion: z.string(),
-    total: z.int(),
-    remainingItemCount: z.int(),
-    continue: z.string().optional(),
-  }),
-});
 const ListQuery = Filter.extend({
   limit: z.coerce.number().int().min(1).max(10_000).default(100),
   continue: z.string().optional(),
@@ -63,8 +27,8 @@ const picture = ['image/svg+xml', 'text/plain', 'application/json'];
 export const routes: readonly Route[] = [
   {
     method: 'get',
-    path: '/machines',
-    about: 'All machines, and how many resources are in each state.',
+    path: '/statemachines',
+    about: 'List the state machines, with the number of resources in each state.',
     isOfCaches: true,
     answers: z.object({ items: z.array(Machine) }),
     run: ({ context, reader }) => ({
@@ -73,29 +37,33 @@ export const routes: readonly Route[] = [
   },
   {
     method: 'get',
-    path: '/machines/{kind}',
-    about: 'One machine.',
+    path: '/statemachines/{kind}',
+    about: 'Get the state machine of a kind.',
     isOfCaches: true,
     answers: Machine,
     run: ({ context, reader, params }) => machineAnswer(context, reader, params['kind'] ?? ''),
   },
   {
     method: 'get',
-    path: '/machines/{kind}/definitions/{hash}',
-    about: 'States, arrows and their places. Never changes for a hash.',
+    path: '/statemachines/{kind}/definitions/{hash}',
+    about: 'Get the states, transitions and diagram layout of a state machine. The response for a hash never changes.',
     answers: z.unknown(),
     run: ({ context, params, response }) => {
       const { geometry } = machineIn(context, params['kind'] ?? '');
       if (geometry.hash !== params['hash'])
-        throw new Problem(404, 'No such definition', `today's definition of ${geometry.id} is ${geometry.hash}`);
+        throw new Problem(
+          404,
+          'Definition not found',
+          `The hash of the current ${geometry.id} state machine is ${geometry.hash}.`,
+        );
       response.set('Cache-Control', 'public, max-age=31536000, immutable').set('ETag', `"${geometry.hash}"`);
       return geometry;
     },
   },
   {
     method: 'get',
-    path: '/machines/{kind}/diagram.{format}',
-    about: 'Its picture: svg, mmd (Mermaid) or json (geometry).',
+    path: '/statemachines/{kind}/diagram.{format}',
+    about: 'Get the diagram of a state machine as svg, mmd (Mermaid) or json (layout data).',
     query: overlay,
     answers: picture,
     run: ({ context, reader, params, query, response }) => {
@@ -118,8 +86,8 @@ export const routes: readonly Route[] = [
   },
   {
     method: 'get',
-    path: '/instances',
-    about: 'Resources in order of kind, namespace and name.',
+    path: '/resources',
+    about: 'List resources, sorted by kind, namespace and name.',
     isOfCaches: true,
     query: ListQuery,
     answers: List,
@@ -139,7 +107,7 @@ export const routes: readonly Route[] = [
       };
     },
   },
-  instance('', 'One resource.', Instance, ({ cr, summary }) => {
+  instance('', 'Get the status summary and conditions of a resource.', Instance, ({ cr, summary }) => {
     const { conditions } = (cr['status'] ?? {}) as { conditions?: unknown };
     const value = summary.state
       .split('.')
@@ -152,7 +120,7 @@ export const routes: readonly Route[] = [
   }),
   instance(
     '/why',
-    'Why it is where it is: each arrow out of its state, each term, what it read.',
+    'Explain the current state of a resource: each outgoing transition, its guards, and the values that they read.',
     Why,
     async ({ kind, cr }, asked) =>
       whyOf(
@@ -163,12 +131,17 @@ export const routes: readonly Route[] = [
         await asked.context.view.look(kind, cr, signalOf(asked.request)),
       ),
   ),
-  instance('/history', 'The last arrows that it followed, with their causes, the newest last.', History, ({ cr }) => ({
-    items: historyOf(cr),
-  })),
+  instance(
+    '/history',
+    'List the recent transitions of a resource and their causes, oldest first.',
+    History,
+    ({ cr }) => ({
+      items: historyOf(cr),
+    }),
+  ),
   instance(
     '/children',
-    'What belongs to it.',
+    'List the objects that a resource owns.',
     z.object({ items: z.array(Child), hidden }),
     async ({ kind, cr }, { context, reader }) => {
       const children = await childrenOf(context, reader, kind, cr);
@@ -177,7 +150,7 @@ export const routes: readonly Route[] = [
   ),
   instance(
     '/events',
-    'What Kubernetes and the operator told of it and of what belongs to it, the newest first.',
+    'List the Events of a resource and of the objects that it owns, newest first.',
     z.object({ items: z.array(Told), hidden }),
     async ({ kind, cr }, { context, reader, request }) => {
       const kinds = await hiddenFrom(reader, ['Event'], cr.metadata.namespace ?? '');
@@ -187,7 +160,7 @@ export const routes: readonly Route[] = [
   ),
   instance(
     '/graph.{format}',
-    'Its picture on its machine: svg, mmd or json.',
+    'Get the state diagram of a resource, with the current state highlighted, as svg, mmd (Mermaid) or json.',
     picture,
     async ({ kind, cr, summary, geometry }, asked) => {
       const look = await asked.context.view.look(kind, cr, signalOf(asked.request));
@@ -198,7 +171,7 @@ export const routes: readonly Route[] = [
   {
     ...instance(
       '/whatif',
-      'What would happen with another spec or other facts. Nothing is written.',
+      'Preview the effect of a spec change or of assumed step results. The cluster is not modified.',
       Prediction,
       ({ kind, cr }, { context, reader, body, request }) =>
         predict({ view: context.view, reader, dryRun: context.dryRunFor(request) }, kind, cr, body, signalOf(request)),
@@ -209,7 +182,7 @@ export const routes: readonly Route[] = [
   {
     method: 'get',
     path: '/dependencies',
-    about: 'Who uses whom, and who waits.',
+    about: 'Get the dependency graph of the resources, including which dependencies are blocking.',
     query: z.strictObject({ namespace: z.string().optional() }),
     answers: Dependencies,
     run: ({ context, reader, query }) => dependenciesOf(context, reader, (query as { namespace?: string }).namespace),
@@ -217,12 +190,18 @@ export const routes: readonly Route[] = [
   {
     method: 'get',
     path: '/stream',
-    about: 'Server-sent events: `instance` for each change, `reset` where the client has to read everything anew.',
+    about:
+      'Stream server-sent events: `resource` for each change, and `reset` when the client must list the resources again.',
     query: Filter.extend({ name: z.string().optional() }),
     answers: ['text/event-stream'],
     run: ({ context, reader, query, request, response }) => {
       const isOpen = context.stream.open(response, reader, query, request.get('Last-Event-ID'));
-      if (!isOpen) throw new Problem(503, 'Too many streams', 'close a page that follows the cloud, and try again');
+      if (!isOpen)
+        throw new Problem(
+          503,
+          'Too many streams',
+          'The limit of open event streams is reached. Close a web UI tab and try again.',
+        );
     },
   },
 ];
@@ -232,9 +211,9 @@ function machineAnswer(context: WebContext, reader: Reader, name: string): z.inf
   const counts = countsOf(context.view, kind, geometry, (cr) => reader.sees(cr.kind, cr.metadata.namespace ?? ''));
   const walked = context.coverage.get(geometry.id);
   const coverage = walked && {
-    arrows: walked.arrows,
-    byFacts: walked.byFacts.length,
-    restored: walked.restored.length,
+    transitions: walked.arrows,
+    byClusterChange: walked.byFacts.length,
+    byStatusRestore: walked.restored.length,
   };
   const { id, version, hash } = geometry;
   return {
@@ -255,7 +234,7 @@ function instance(
 ): Route {
   return {
     method: 'get',
-    path: `/instances/{kind}/{namespace}/{name}${path}`,
+    path: `/resources/{kind}/{namespace}/{name}${path}`,
     about,
     answers,
     run: (asked) => {
@@ -288,7 +267,7 @@ function sendPicture(
       return;
     case undefined:
     default:
-      throw new Problem(404, 'No such format', 'a diagram comes as svg, mmd or json');
+      throw new Problem(404, 'Unsupported format', 'The diagram format must be svg, mmd or json.');
   }
 }
 
@@ -309,7 +288,7 @@ export function mountApi(app: Express, context: WebContext): void {
     throw new Problem(
       404,
       'Not found',
-      `there is nothing at ${request.originalUrl.split('?')[0]}; ${prefix}/openapi.json lists what there is`,
+      `The path ${request.originalUrl.split('?')[0]} does not exist. See ${prefix}/openapi.json for the available paths.`,
     );
   });
   app.use(prefix, (error: unknown, _request: Request, response: Response, next: NextFunction) => {
@@ -325,8 +304,9 @@ async function answer(
   request: Request,
   response: Response,
 ): Promise<void> {
-  const query = checked(route.query ?? z.strictObject({}), request.query, 'the query');
-  const body = route.body === undefined ? undefined : checked(route.body, await bodyOf(request, response), 'the body');
+  const query = checked(route.query ?? z.strictObject({}), request.query, 'query');
+  const body =
+    route.body === undefined ? undefined : checked(route.body, await bodyOf(request, response), 'request body');
   const params = request.params as Record<string, string>;
   // What is read of the caches alone changes with the stream; anything else may at any time.
   if (route.isOfCaches === true) {
@@ -365,14 +345,14 @@ function checked(schema: z.ZodObject, value: unknown, where: string): unknown {
   const issues = result.error.issues.map(({ path, message }) =>
     [path.join('.'), message].filter((part) => part !== '').join(': '),
   );
-  throw new Problem(400, 'Bad request', `${where} is not right: ${issues.join('; ')}`);
+  throw new Problem(400, 'Bad request', `Invalid ${where}: ${issues.join('; ')}`);
 }
 
 /** Our own words for what we know; nothing of the inside for what we do not. */
 export function problemOf(error: unknown): Problem {
   if (error instanceof Problem) return error;
-  if (error instanceof BadQuestion) return new Problem(422, 'That cannot be answered', error.message);
+  if (error instanceof BadQuestion) return new Problem(422, 'Preview failed', error.message);
   const { status, message } = error as { status?: unknown; message?: unknown };
   if (typeof status === 'number' && status < 500) return new Problem(status, 'Bad request', String(message));
-  return new Problem(500, 'It failed', 'the answer could not be made; the log of the operator says why');
+  return new Problem(500, 'Internal server error', 'The request failed. Check the operator log for the cause.');
 }

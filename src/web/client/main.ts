@@ -25,9 +25,9 @@ function follow(): void {
     source.addEventListener('open', () => {
       heard = Date.now();
       document.body.classList.remove('stale');
-      if (live !== null) live.textContent = '● live';
+      if (live !== null) live.textContent = '● Live';
     });
-    source.addEventListener('instance', ({ data }: MessageEvent<string>) => {
+    source.addEventListener('resource', ({ data }: MessageEvent<string>) => {
       heard = Date.now();
       const { key, summary } = JSON.parse(data) as { key: string; summary?: Summary };
       // A row that is there is right at once; what else its change means for the page can wait a little.
@@ -40,7 +40,7 @@ function follow(): void {
     });
     source.addEventListener('error', () => {
       document.body.classList.add('stale');
-      if (live !== null) live.textContent = '○ not live';
+      if (live !== null) live.textContent = '○ Disconnected';
       // A server that answers with an error ends it for good; one that is away is asked again by the browser.
       if (source?.readyState === EventSource.CLOSED) setTimeout(open, 2000);
     });
@@ -49,7 +49,7 @@ function follow(): void {
   setInterval(() => {
     const seconds = Math.round((Date.now() - heard) / 1000);
     if (stale !== null && document.body.classList.contains('stale'))
-      stale.textContent = `Live updates are lost; what you see is ${seconds} s old. Trying again…`;
+      stale.textContent = `The connection to the operator was lost. This page was last updated ${seconds} s ago. Reconnecting…`;
   }, 1000);
   // What was held back for a selection is told when that is gone.
   let wasSelecting = false;
@@ -92,7 +92,7 @@ function refresh(withinMs: number): void {
       due = Number.POSITIVE_INFINITY;
       isReading = true;
       read()
-        .catch((error: unknown) => console.error('the page could not be read anew', error))
+        .catch((error: unknown) => console.error('Failed to refresh the page', error))
         .finally(() => {
           isReading = false;
           rested = Date.now() + 250;
@@ -173,7 +173,7 @@ function listenToKeys(): void {
     if (event.key === '/') {
       event.preventDefault();
       const search = document.querySelector<HTMLInputElement>('#search');
-      if (search === null) location.href = '/instances';
+      if (search === null) location.href = '/resources';
       else search.focus();
     } else if (event.key === '?') location.href = '/help';
     else if (event.key.startsWith('Arrow') && at?.closest('.diagram') !== null) moveIn(event);

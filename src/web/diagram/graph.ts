@@ -21,7 +21,7 @@ export interface GraphNode {
   readonly parent?: string;
   readonly is: 'state' | 'compound' | 'frame';
   readonly isInitial: boolean;
-  readonly about: string;
+  readonly description: string;
   /** What the state ensures, as `apply api`. */
   readonly ensures: readonly string[];
 }
@@ -58,7 +58,13 @@ export function graphOf(kind: Kind): Graph {
   const states = descendants(root);
   const live = states.filter((state) => state.tags.includes(frame)).map(pathOf);
   const nodes: GraphNode[] = [
-    { id: frame, is: 'frame', isInitial: false, about: 'The states of a resource at work.', ensures: [] },
+    {
+      id: frame,
+      is: 'frame',
+      isInitial: false,
+      description: 'States of a resource that is neither paused nor being deleted.',
+      ensures: [],
+    },
     ...states.map((state) => nodeFor(root, state)),
   ];
   const edges = bundled(states, live);
@@ -85,7 +91,7 @@ function nodeFor(root: StateNode, state: StateNode): GraphNode {
     ...(parent === undefined ? {} : { parent }),
     is: Object.keys(state.states).length > 0 ? 'compound' : 'state',
     isInitial: holder.config.initial === state.path.at(-1),
-    about: state.description ?? '',
+    description: state.description ?? '',
     ensures: state.invoke.map((invoke) => {
       const { verb, child } = (invoke as { input: Effect }).input;
       return child === undefined ? verb : `${verb} ${child}`;

@@ -29,5 +29,5 @@ function idOf(state: string): string {
 }
 
 function titleOf(node: GraphNode): string {
-  return node.is === 'frame' ? 'any of these' : (node.id.split('.').at(-1) ?? node.id);
+  return node.is === 'frame' ? 'Active' : (node.id.split('.').at(-1) ?? node.id);
 }

@@ -27,7 +27,7 @@ export interface Overlay {
 /** The picture as SVG text. Pure: classes only, no styles on elements, so that it may stand in a page with a strict CSP. */
 export function renderSvg(geometry: Geometry, overlay: Overlay = {}): string {
   const { width, height, nodes, edges } = geometry;
-  const title = overlay.title ?? `The states of a ${geometry.id}`;
+  const title = overlay.title ?? `${geometry.id} state machine`;
   const frames = nodes.filter((node) => node.is !== 'state');
   const states = nodes.filter((node) => node.is === 'state');
   return html`<svg
@@ -70,9 +70,9 @@ export function renderSvg(geometry: Geometry, overlay: Overlay = {}): string {
 
 function frameOf(node: PlacedNode, { states = {} }: Overlay): Html {
   const { is, note } = states[node.id] ?? {};
-  const name = node.is === 'frame' ? 'any of these' : node.id;
+  const name = node.is === 'frame' ? 'Active' : node.id;
   return html`<g class="${node.is} ${is ?? ''}" data-frame="${node.id}">
-    <title>${node.about}</title>
+    <title>${node.description}</title>
     <rect x="${node.x}" y="${node.y}" width="${node.width}" height="${node.height}" rx="10" />
     <text class="name" x="${node.x + 16}" y="${node.y + 26}">${name}${note === undefined ? '' : ` ${note}`}</text>
   </g>`;
@@ -85,7 +85,7 @@ function stateOf(node: PlacedNode, { states = {} }: Overlay): Html {
   const said = note ?? '';
   const mark = is !== undefined && said !== '' ? 16 : 0;
   const left = middle - (textWidth(said, sizes.note) + mark) / 2;
-  const body = html`<title>${node.about}</title>
+  const body = html`<title>${node.description}</title>
     <rect x="${node.x}" y="${node.y}" width="${node.width}" height="${node.height}" rx="8" />
     <text class="name" x="${middle}" y="${node.y + (said === '' ? 31 : 22)}">${name}</text>
     ${said === '' ? '' : html`<text class="note" x="${middle + mark / 2}" y="${node.y + 40}">${said}</text>`}
@@ -98,7 +98,7 @@ function stateOf(node: PlacedNode, { states = {} }: Overlay): Html {
         data-state="${node.id}"
         role="img"
         tabindex="${isHere ? 0 : -1}"
-        aria-label="${isHere ? `${label}, now` : label}"
+        aria-label="${isHere ? `${label}, current state` : label}"
         >${body}</g
       >`
     : html`<a href="${href}" class="state ${is ?? ''}" data-state="${node.id}" aria-label="${label}">${body}</a>`;

@@ -13,17 +13,17 @@ export function childrenTable(
   text: (message: string) => Html,
   ours: readonly string[],
 ): Html {
-  if (found.length === 0) return html`<p class="note">Nothing yet.</p>`;
+  if (found.length === 0) return html`<p class="note">No objects to show.</p>`;
   const children = [...found].sort((a, b) => rank[a.health] - rank[b.health] || (a.kind < b.kind ? -1 : 1));
   return table(
     ['Object', 'Status'],
-    children.map(({ kind, name, health, says = '' }) => {
+    children.map(({ kind, name, health, message = '' }) => {
       const isOurs = ours.includes(kind);
       return [
         isOurs ? html`<a href="${linkTo({ kind, namespace, name })}">${kind}/${name}</a>` : `${kind}/${name}`,
         isOurs
-          ? html`${pill(health)} ${health === 'done' ? '' : text(says)}`
-          : html`${pill(health, childWords[health] ?? words[health])} ${says}`,
+          ? html`${pill(health)} ${health === 'done' ? '' : text(message)}`
+          : html`${pill(health, childWords[health] ?? words[health])} ${message}`,
       ];
     }),
   );

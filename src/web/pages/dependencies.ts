@@ -25,7 +25,7 @@ function choice(all: readonly Summary[]): Page {
     }))
     .sort((a, b) => b.open - a.open || (a.name < b.name ? -1 : 1));
   const body = html`<h1>Dependencies</h1>
-    <p>${all.length} resources are too many for one picture. Choose a namespace:</p>
+    <p>The graph cannot show all ${all.length} resources. Select a namespace:</p>
     <ul>
       ${namespaces.slice(0, 300).map(({ name, count, open }) => html`<li><a href="/dependencies?namespace=${name}">${name}</a>: ${count}${open === 0 ? ', all Ready' : `, ${open} not Ready`}</li>`)}
     </ul>`;
@@ -36,12 +36,12 @@ function choice(all: readonly Summary[]): Page {
 export function dependencies(context: WebContext, reader: Reader, namespace: string | undefined): Page {
   const all = summaries(context, reader, namespace === undefined ? {} : { namespace });
   if (all.length > most && namespace === undefined) return choice(all);
-  const { instances: found, uses } = dependenciesOf(context, reader, namespace);
+  const { resources: found, uses } = dependenciesOf(context, reader, namespace);
   // What is not Ready is what people come here for.
   const instances = [...found].sort((a, b) => Number(a.health === 'done') - Number(b.health === 'done')).slice(0, most);
   const body = html`<h1>Dependencies</h1>
-    ${instances.length === 0 ? html`<p>There is no resource yet.</p>` : html`<p class="note">Each resource is built on those to the left of it. A thick dashed line leads to what is being waited for.</p>`}
-    ${found.length > most ? html`<p class="note">${most} of ${found.length} are shown, those that are not Ready first. <a href="/instances?namespace=${namespace}">All</a></p>` : ''}
+    ${instances.length === 0 ? html`<p>No resources found.</p>` : html`<p class="note">Each resource depends on the connected resources to its left. A thick dashed line marks a dependency that is blocking a resource.</p>`}
+    ${found.length > most ? html`<p class="note">Showing ${most} of ${found.length} resources, starting with those that are not Ready. <a href="/resources?namespace=${namespace}">View all</a></p>` : ''}
     ${[...Map.groupBy(instances, (instance) => instance.namespace)].map(
       ([name, members]) =>
         html`<section aria-label="${name}">
@@ -79,7 +79,7 @@ function picture(members: readonly Summary[], uses: readonly Use[]): Html {
     width="${width}"
     height="${height}"
     role="group"
-    aria-label="Who is built on whom"
+    aria-label="Dependency graph"
   >
     ${drawn.map((line) => html`<path class="edge ${isAwaited(line) ? 'held' : ''}" d="${curve(line)}" />`)}
     ${[...boxes].map(([key, { x, y, ...size }]) => {
@@ -90,7 +90,7 @@ function picture(members: readonly Summary[], uses: readonly Use[]): Html {
         `${kind}/${name}`,
         summary === undefined ? 'does not exist' : words[summary.health],
         ...own.map(
-          (use) => `${isWaiting(use) ? 'waiting for' : 'built on'} ${parseKey(use.to).kind}/${parseKey(use.to).name}`,
+          (use) => `${isWaiting(use) ? 'waiting for' : 'depends on'} ${parseKey(use.to).kind}/${parseKey(use.to).name}`,
         ),
       ].join(', ');
       const body = html`<rect x="${x}" y="${y}" width="${size.width}" height="${size.height}" rx="8" />

@@ -14,7 +14,7 @@ export async function events(context: WebContext, reader: Reader, asked: Asked, 
   const { namespace } = summary;
   const isHidden = (await hiddenFrom(reader, ['Event'], namespace)).length > 0;
   const told = isHidden
-    ? `you may not list Events in ${namespace}`
+    ? `You do not have permission to list Events in namespace ${namespace}.`
     : await context.view.events(kind, cr, signal).then(toldIn, (failure: unknown) => {
         if (isApiError(failure)) return failure.message;
         throw failure;
@@ -22,13 +22,13 @@ export async function events(context: WebContext, reader: Reader, asked: Asked, 
   const body = html`<p class="crumbs"><a href="${here}">${summary.kind}/${summary.name}</a></p>
     <h1>Events</h1>
     <p class="note">
-      Of ${summary.kind}/${summary.name} and of what belongs to it, the newest first. Kubernetes forgets them after an
-      hour; <a href="${here}">what it went through</a> is remembered for longer.
+      Events of ${summary.kind}/${summary.name} and the objects that it owns, newest first. By default, Kubernetes
+      deletes Events after one hour. The <a href="${here}">transition history</a> is kept longer.
     </p>
-    ${typeof told === 'string' ? html`<p class="message failed">They could not be read: ${told}</p>` : told.length === 0 ? html`<p>Nothing was told.</p>` : table(['When', 'Type', 'About', 'Reason', 'Says', 'Times', 'By'], told.map(rowOf))}`;
-  return { title: `Events: ${summary.kind}/${summary.name}`, path: '/instances', body };
+    ${typeof told === 'string' ? html`<p class="message failed">Cannot load Events. ${told}</p>` : told.length === 0 ? html`<p>No Events found.</p>` : table(['Last seen', 'Type', 'Object', 'Reason', 'Message', 'Count', 'Source'], told.map(rowOf))}`;
+  return { title: `Events: ${summary.kind}/${summary.name}`, path: '/resources', body };
 }
 
-function rowOf({ at, type, about, reason, note, count, by }: Told) {
-  return [clock(at), type === 'Warning' ? pill('failed', type) : type, about, reason, note, count, by];
+function rowOf({ at, type, object, reason, message, count, source }: Told) {
+  return [clock(at), type === 'Warning' ? pill('failed', type) : type, object, reason, message, count, source];
 }

@@ -4,18 +4,18 @@ import type { Page } from './page.ts';
 import { pill } from './row.ts';
 
 const meanings = {
-  active: 'work is in progress; the message says on what',
-  done: 'Ready: every step is done and works',
-  waiting: 'it is waiting for another resource',
-  failed: 'a try has failed, and is tried again by itself',
-  actionRequired: 'only a person can mend it; its page says how',
-  unknown: 'no operator has looked at it',
-  paused: 'a person asked for no more changes',
+  active: 'The operator is creating, updating or deleting objects. The status message shows the current step.',
+  done: 'All steps are complete and healthy.',
+  waiting: 'The resource is waiting for another resource.',
+  failed: 'An operation or a component failed. It is retried automatically.',
+  actionRequired: 'Manual intervention is required. The resource page shows the suggested action.',
+  unknown: 'The operator has not reconciled the current spec. Check that the operator is running.',
+  paused: 'Reconciliation is paused, so the operator makes no changes.',
 } as const;
 
 export function help(): Page {
   const body = html`<h1>Help</h1>
-    <h2>How a resource stands</h2>
+    <h2>Resource status</h2>
     <table>
       <tbody>
         ${healthValues.map(
@@ -27,36 +27,37 @@ export function help(): Page {
         )}
       </tbody>
     </table>
-    <h2>Arrows</h2>
+    <h2>Transitions</h2>
     <p>
-      An arrow is followed as soon as its guard holds. On the page of a resource a thick arrow was taken, and a broken
-      one is closed by its guard: the panel beside says which fact of which object keeps it closed.
+      Each arrow in a state diagram is a transition, and its label is the guard condition. The state machine takes a
+      transition as soon as the guard is true. On a resource page, a thick green arrow marks a past transition, and a
+      dashed arrow marks a blocked transition. The Diagnosis panel shows which object blocks it.
     </p>
-    <h2>Keys</h2>
+    <h2>Keyboard shortcuts</h2>
     <table>
       <tbody>
         <tr>
           <td><kbd>/</kbd></td>
-          <td>search</td>
+          <td>Search resources</td>
         </tr>
         <tr>
           <td><kbd>?</kbd></td>
-          <td>this page</td>
+          <td>Open this help page</td>
         </tr>
         <tr>
           <td><kbd>Esc</kbd></td>
-          <td>leave a field</td>
+          <td>Leave the current input field</td>
         </tr>
         <tr>
-          <td>arrows</td>
-          <td>from state to state in a diagram</td>
+          <td>Arrow keys</td>
+          <td>Move between the states of a diagram</td>
         </tr>
       </tbody>
     </table>
-    <h2>For programs</h2>
+    <h2>HTTP API</h2>
     <p>
-      Everything here is in the <a href="/api/v1/openapi.json">API</a>: JSON, diagrams as SVG and Mermaid, and a stream
-      of changes.
+      The HTTP API provides resource status as JSON, diagrams as SVG and Mermaid, and a stream of changes. See the
+      <a href="/api/v1/openapi.json">OpenAPI document</a>.
     </p>`;
   return { title: 'Help', path: '/help', body };
 }

@@ -5,6 +5,7 @@ import type { Ref } from '../cause.ts';
 import { childOf } from '../children.ts';
 import { childrenOf, instanceIn, type WebContext } from '../context.ts';
 import { renderSvg } from '../diagram/svg.ts';
+import { progressLabel } from '../health.ts';
 import { html, raw, type Html } from '../html.ts';
 import type { Summary } from '../instances.ts';
 import { lacksOf } from '../lacks.ts';
@@ -43,7 +44,7 @@ export async function instance(
   const overlay = liveOverlay(
     geometry,
     shown,
-    past === undefined ? why.ways : [],
+    past === undefined ? why.transitions : [],
     past === undefined ? history : history.slice(0, (seq ?? 0) + 1),
   );
   const here = linkTo(summary);
@@ -52,8 +53,8 @@ export async function instance(
   const isOurs = (name: string): boolean => ours.includes(name);
   const { shown: children, hidden } = await childrenOf(context, reader, kind, cr);
   const body = html`<p class="crumbs">
-      <a href="/instances?kind=${summary.kind}">${summary.kind}</a> in
-      <a href="/instances?namespace=${summary.namespace}">${summary.namespace}</a>
+      <a href="/resources?kind=${summary.kind}">${summary.kind}</a> in namespace
+      <a href="/resources?namespace=${summary.namespace}">${summary.namespace}</a>
     </p>
     <h1>
       ${summary.kind}/${summary.name} ${pill(summary.health)} <span class="note">state</span>
@@ -64,9 +65,9 @@ export async function instance(
     ${rootCause(why, summary.namespace)} ${past === undefined ? todo(why.advice) : ''}
     <p class="note">
       ${servingOf(summary)} In this state ${since(summary.since, now)}.
-      ${summary.failures > 0 ? html`Failed tries: ${summary.failures}. ` : ''}${summary.retryAt === undefined ? '' : html`Next try <time datetime="${summary.retryAt}" data-until>${summary.retryAt}</time>. `}${summary.observedGeneration === summary.generation ? '' : 'The operator has not seen your last change yet. '}<a
+      ${summary.failures > 0 ? html`Failed attempts: ${summary.failures}. ` : ''}${summary.retryAt === undefined ? '' : html`Next retry <time datetime="${summary.retryAt}" data-until>${summary.retryAt}</time>. `}${summary.observedGeneration === summary.generation ? '' : 'The operator has not reconciled the latest spec change yet. '}<a
         href="${here}/whatif"
-        >What if?</a
+        >Preview a change</a
       >
       · <a href="${here}/events">Events</a>
     </p>
@@ -83,14 +84,14 @@ export async function instance(
     }
     <div class="columns">
       <section aria-label="Diagram">
-        ${past === undefined ? takeAlong(`/api/v1${here}/graph`, `${summary.kind}-${summary.name}`) : html`<p class="message active">As it was at ${clock(past.at)}: ${past.from} → ${past.to}, because ${past.why}. <a href="${here}">Back to now</a></p>`}
+        ${past === undefined ? takeAlong(`/api/v1${here}/graph`, `${summary.kind}-${summary.name}`) : html`<p class="message active">Past state at ${clock(past.at)}, after the transition ${past.from} → ${past.to}: ${past.why}. <a href="${here}">Show the current state</a></p>`}
         <div class="picture" id="picture">${raw(renderSvg(geometry, overlay))}</div>
-        <h2>What happened</h2>
+        <h2>Transition history</h2>
         ${passed(here, history, seq, geometry)}
       </section>
-      <section aria-label="Why">
+      <section aria-label="Diagnosis">
         ${whyPanel(why, summary, ours)}
-        <h2>What belongs to it</h2>
+        <h2>Owned resources</h2>
         ${childrenTable(
           children.map((child) => childOf(child, context.view.kinds)),
           summary.namespace,
@@ -102,11 +103,11 @@ export async function instance(
     </div>
     <h2>Steps</h2>
     ${table(
-      ['Step', 'Status', 'Because'],
+      ['Step', 'Status', 'Message'],
       why.steps.map((step, index) => [
         step.name,
-        `${step.is}${step.is === 'done' && !step.healthy ? ', but not working' : ''}`,
-        step.message === why.steps[index - 1]?.message ? 'the same' : step.message,
+        `${progressLabel(step.is)}${step.is === 'done' && !step.healthy ? ', but unhealthy' : ''}`,
+        step.message === why.steps[index - 1]?.message ? 'Same as above' : step.message,
       ]),
     )}
     <details id="conditions">
@@ -120,7 +121,7 @@ export async function instance(
   const follows = `?kind=${summary.kind}&namespace=${encodeURIComponent(summary.namespace)}&name=${encodeURIComponent(summary.name)}`;
   return {
     title: `${summary.kind}/${summary.name}`,
-    path: '/instances',
+    path: '/resources',
     body,
     ...(past === undefined ? { follows } : {}),
   };
@@ -129,7 +130,10 @@ export async function instance(
 /** What is not told, and why. */
 function leftOut(kinds: readonly string[], namespace: string): Html | '' {
   if (kinds.length === 0) return '';
-  return html`<p class="note">Left out, for you may not list them in ${namespace}: ${kinds.join(', ')}.</p>`;
+  return html`<p class="note">
+    These kinds are hidden because you do not have permission to list them in namespace ${namespace}:
+    ${kinds.join(', ')}.
+  </p>`;
 }
 
 /** One click away from where it began. */
@@ -149,15 +153,15 @@ function rootCause({ cause }: Why, namespace: string): Html | '' {
 /** Whether it does its work, which is another question than whether it is as it should be. */
 function servingOf({ available, ready, state }: Summary): string {
   if (state.startsWith('Deleting') || available === 'Unknown') return '';
-  if (available === 'True') return ready === 'True' ? 'It is up.' : 'It is up all the same.';
-  return state === 'Degraded' ? 'It is down.' : 'It is not up.';
+  if (available === 'True') return ready === 'True' ? 'Available.' : 'Available, but not Ready.';
+  return state === 'Degraded' ? 'Unavailable.' : 'Not available.';
 }
 
 function whyPanel(why: Why, summary: Summary, ours: readonly string[]): Html {
-  const on = why.ways.filter(({ leads }) => leads === 'on');
-  const others = why.ways.filter(({ leads }) => leads !== 'on');
+  const on = why.transitions.filter(({ leads }) => leads === 'on');
+  const others = why.transitions.filter(({ leads }) => leads !== 'on');
   return html`<div class="card">
-    <h2>Why</h2>
+    <h2>Diagnosis</h2>
     ${on.length === 0 ? html`<p>${stays(summary)}</p>` : on.map(wayOf)}
     ${why.blockedBy.length === 0 ? '' : html`<p>Waiting for ${refs(why.blockedBy, summary.namespace, ours)}</p>`}
     ${why.blocks.length === 0 ? '' : html`<p>Also affected: ${refs(why.blocks, summary.namespace, ours)}</p>`}
@@ -165,7 +169,7 @@ function whyPanel(why: Why, summary: Summary, ours: readonly string[]): Html {
       others.length === 0
         ? ''
         : html`<details id="ways">
-            <summary>Other ways out of ${why.state} (${others.length})</summary>
+            <summary>Other transitions from ${why.state} (${others.length})</summary>
             ${others.map(wayOf)}
           </details>`
     }
@@ -173,24 +177,23 @@ function whyPanel(why: Why, summary: Summary, ours: readonly string[]): Html {
 }
 
 function stays({ ready, state, health }: Summary): string {
-  if (ready === 'True') return 'Nothing is left to do.';
-  if (health === 'actionRequired')
-    return 'Every step is done. It is Ready again once somebody has mended what is wrong.';
+  if (ready === 'True') return 'The resource matches its desired state.';
+  if (health === 'actionRequired') return 'The resource cannot become Ready until you fix the reported problem.';
   return state === 'Degraded'
-    ? 'Every step is done. It is Ready again by itself as soon as what it waits for works.'
-    : 'It does not move on from here by itself.';
+    ? 'The resource was set up, but a component or dependency is unhealthy. The resource returns to Ready when that recovers.'
+    : 'The resource does not leave this state automatically.';
 }
 
 function wayOf({ to, terms }: Way): Html {
   return html`<div>
-    → <strong>${to}</strong>${terms.length === 0 ? ' always' : ' needs'}
+    → <strong>${to}</strong>${terms.length === 0 ? ' (unconditional)' : ' requires:'}
     <ul class="terms">
       ${terms.map(
         ({ term, holds, read, because }) =>
           html`<li class="${holds ? 'yes' : 'no'}">
             ${icon(holds ? 'done' : 'failed')} <code>${term}</code>: <code>${read.path}</code> is
             <code>${read.value}</code
-            >${holds ? '' : html`, wanted <code>${read.wanted}</code>`}${because === '' ? '' : html` · ${because}`}
+            >${holds ? '' : html`, expected <code>${read.wanted}</code>`}${because === '' ? '' : html` · ${because}`}
           </li>`,
       )}
     </ul>
@@ -209,7 +212,7 @@ function refs(list: readonly Ref[], namespace: string, ours: readonly string[]):
 
 function conditions(cr: KubeObject): Html {
   const { conditions } = (cr['status'] ?? {}) as { conditions?: Record<string, string>[] };
-  if (!Array.isArray(conditions)) return html`<p class="note">None yet.</p>`;
+  if (!Array.isArray(conditions)) return html`<p class="note">No conditions reported yet.</p>`;
   return table(
     ['Condition', 'Status', 'Reason', 'Message', 'Since'],
     conditions.map((each) => [

@@ -22,37 +22,32 @@ export function list(context: WebContext, reader: Reader, filter: Filter, after:
   const option = (value: string, chosen: string | undefined, label = value) =>
     html`<option value="${value}" ${value === (chosen ?? '') ? html` selected` : ''}>${label}</option>`;
   const body = html`<h1>Resources</h1>
-    <form class="filter" method="get" action="/instances" role="search">
+    <form class="filter" method="get" action="/resources" role="search">
       <label
-        >Search<input
-          type="search"
-          name="q"
-          id="search"
-          value="${filter.q ?? ''}"
-          placeholder="name, or what it waits for"
+        >Search<input type="search" name="q" id="search" value="${filter.q ?? ''}" placeholder="Name or status message"
       /></label>
       <label
         >Kind<select name="kind">
-          ${option('', filter.kind, 'all')}${context.view.kinds.map(({ declaration: { kind } }) => option(kind, filter.kind))}
+          ${option('', filter.kind, 'All')}${context.view.kinds.map(({ declaration: { kind } }) => option(kind, filter.kind))}
         </select></label
       >
       <label
         >Namespace<select name="namespace">
-          ${option('', filter.namespace, 'all')}${namespaces.map((name) => option(name, filter.namespace))}
+          ${option('', filter.namespace, 'All')}${namespaces.map((name) => option(name, filter.namespace))}
         </select></label
       >
       <label
         >Status<select name="health">
-          ${option('', filter.health, 'anything')}${healthValues.map((one) => option(one, filter.health, words[one]))}
+          ${option('', filter.health, 'All')}${healthValues.map((one) => option(one, filter.health, words[one]))}
         </select></label
       >
       <label>State<input name="state" value="${filter.state ?? ''}" size="14" /></label>
-      <button>Show</button>
+      <button>Filter</button>
     </form>
     <p class="note" id="count">
       ${found.length} ${found.length === 1 ? 'resource' : 'resources'}${after === undefined ? '' : ', continued'}
     </p>
-    ${found.length === 0 ? html`<p>Nothing is like that. <a href="/instances">Show all</a></p>` : tableOf(items)}
-    ${next === undefined ? '' : html`<p><a rel="next" href="/instances${query({ after: next })}">${remaining} more</a></p>`}`;
-  return { title: 'Resources', path: '/instances', follows: query({}), body };
+    ${found.length === 0 ? html`<p>No resources match the filter. <a href="/resources">Clear the filter</a></p>` : tableOf(items)}
+    ${next === undefined ? '' : html`<p><a rel="next" href="/resources${query({ after: next })}">Next page (${remaining} more)</a></p>`}`;
+  return { title: 'Resources', path: '/resources', follows: query({}), body };
 }

@@ -8,13 +8,16 @@ import type { Page } from './page.ts';
 import { table, tableOf, takeAlong } from './row.ts';
 
 export function machines({ view, diagrams }: WebContext): Page {
-  const body = html`<h1>Machines</h1>
-    <p class="note">Every resource is backed by one of these; what you see is what decides.</p>
+  const body = html`<h1>State machines</h1>
+    <p class="note">
+      The operator reconciles each kind with a state machine. The diagrams are generated from the definitions that the
+      operator runs.
+    </p>
     <div class="cards">
       ${view.kinds.map(({ declaration: { kind, about } }) => {
         const geometry = diagrams.get(kind);
         return html`<div class="card">
-          <strong><a href="/machines/${kind}">${kind}</a></strong>
+          <strong><a href="/statemachines/${kind}">${kind}</a></strong>
           <p>${about}</p>
           <span class="note"
             >${geometry?.nodes.filter(({ is }) => is === 'state').length} states · definition
@@ -23,41 +26,41 @@ export function machines({ view, diagrams }: WebContext): Page {
         </div>`;
       })}
     </div>`;
-  return { title: 'Machines', path: '/machines', body };
+  return { title: 'State machines', path: '/statemachines', body };
 }
 
 export function machine(context: WebContext, reader: Reader, name: string, withCoverage: boolean): Page {
   const { kind, geometry } = machineIn(context, name);
   const counts = countsOf(context.view, kind, geometry, (cr) => reader.sees(cr.kind, cr.metadata.namespace ?? ''));
   const coverage = context.coverage.get(geometry.id);
-  const link = (state: string): string => `/instances?kind=${geometry.id}&state=${encodeURIComponent(state)}`;
+  const link = (state: string): string => `/resources?kind=${geometry.id}&state=${encodeURIComponent(state)}`;
   const { items, remaining } = page(summaries(context, reader, { kind: geometry.id }), 50, undefined);
   const body = html`<h1>${geometry.id}</h1>
     <p>
       ${kind.declaration.about}
       <span class="note"
-        >Version ${geometry.version}, definition <code>${geometry.hash}</code>. A number is how many resources are in a
-        state; choose a state to see them.</span
+        >Version ${geometry.version}, definition <code>${geometry.hash}</code>. Each state shows how many resources are
+        in it. Select a state to list them.</span
       >
     </p>
-    ${takeAlong(`/api/v1/machines/${geometry.id}/diagram`, geometry.id)}
+    ${takeAlong(`/api/v1/statemachines/${geometry.id}/diagram`, geometry.id)}
     <div class="picture">
       ${raw(renderSvg(geometry, { ...countsOverlay(counts, link), ...(withCoverage && coverage !== undefined ? coverageOverlay(geometry, coverage) : {}) }))}
     </div>
-    ${coverage === undefined ? '' : html`<p class="note">The model tests have followed ${coverage.byFacts.length} of its ${coverage.arrows} arrows by disturbing a cluster, and ${coverage.restored.length} more by putting a status back. <a href="/machines/${geometry.id}${withCoverage ? '' : '?overlay=coverage'}">${withCoverage ? 'Hide them' : 'Show them'}</a></p>`}
+    ${coverage === undefined ? '' : html`<p class="note">Model-based tests cover ${coverage.byFacts.length} of ${coverage.arrows} transitions by changing cluster objects, and ${coverage.restored.length} more by restoring an earlier status. <a href="/statemachines/${geometry.id}${withCoverage ? '' : '?overlay=coverage'}">${withCoverage ? 'Hide test coverage' : 'Show test coverage'}</a></p>`}
     <h2>States</h2>
     ${table(
-      ['State', 'Resources', 'Means', 'Ensures'],
+      ['State', 'Resources', 'Description', 'Operator actions'],
       geometry.nodes
         .filter(({ is }) => is === 'state')
-        .map(({ id, about, ensures }) => [
+        .map(({ id, description, ensures }) => [
           html`<span class="mono">${id}</span>`,
           html`<a href="${link(id)}">${counts[id] ?? 0}</a>`,
-          about,
+          description,
           html`<span class="mono">${ensures.join(', ')}</span>`,
         ]),
     )}
     <h2>Resources</h2>
-    ${tableOf(items)}${remaining > 0 ? html`<p><a href="/instances?kind=${geometry.id}">and ${remaining} more</a></p>` : ''}`;
-  return { title: geometry.id, path: '/machines', follows: `?kind=${geometry.id}`, body };
+    ${tableOf(items)}${remaining > 0 ? html`<p><a href="/resources?kind=${geometry.id}">and ${remaining} more</a></p>` : ''}`;
+  return { title: geometry.id, path: '/statemachines', follows: `?kind=${geometry.id}`, body };
 }

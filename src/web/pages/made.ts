@@ -40,7 +40,7 @@ export function madeSection(context: WebContext, reader: Reader, kind: Kind, cr:
         Ready${typeof phase === 'string' && phase !== 'Ready' ? `, in phase ${phase}` : ''}</span
       >
     </h2>
-    ${isMoving ? html`<p id="release">Release <b>${release}</b>, service by service. ${rollback === undefined ? '' : `${rollback}.`}</p>` : ''}
+    ${isMoving ? html`<p id="release">The services are changing to a different release, one at a time. Release: <b>${release}</b>. ${rollback === undefined ? '' : `${rollback}.`}</p>` : ''}
     <div class="stages">
       ${stages.map(
         (stage, index) =>
@@ -72,22 +72,24 @@ function card(
 ): Html {
   const { kind, name, summary, waitsFor, holdsUp } = member;
   if (summary === undefined)
-    return html`<div class="card later"><strong>${kind}/${name}</strong> <span class="note">not made yet</span></div>`;
+    return html`<div class="card later">
+      <strong>${kind}/${name}</strong> <span class="note">not created yet</span>
+    </div>`;
   const isReady = summary.ready === 'True';
-  const says = waitsFor === undefined ? text(messageOf(summary)) : html`waiting for ${link(waitsFor)}`;
+  const says = waitsFor === undefined ? text(messageOf(summary)) : html`Waiting for ${link(waitsFor)}`;
   return html`<div class="card ${summary.health}">
     <strong>${link(member)}</strong> ${pill(summary.health)}
     ${release === undefined ? '' : html`<span class="mono">${release}</span>`}
     ${summary.state === 'Ready' ? '' : html`<span class="mono">${summary.state}</span>`}
     ${isReady ? '' : html`<p>${says}</p>`}
-    ${isReady || holdsUp.length === 0 ? '' : html`<p class="note">also affected: ${holdsUp.map((ref, index) => html`${index === 0 ? '' : ', '}${link(ref)}`)}</p>`}
+    ${isReady || holdsUp.length === 0 ? '' : html`<p class="note">Also affected: ${holdsUp.map((ref, index) => html`${index === 0 ? '' : ', '}${link(ref)}`)}</p>`}
   </div>`;
 }
 
 /** The worst that any of them does, and how many are done. */
 function stagePill({ members }: Stage): Html {
   const seen = members.flatMap((member) => healthOf(member) ?? []);
-  if (seen.length === 0) return html`<span class="note">not begun</span>`;
+  if (seen.length === 0) return html`<span class="note">not started</span>`;
   const order: readonly Health[] = ['actionRequired', 'failed', 'unknown', 'paused', 'active', 'waiting', 'done'];
   const worst = seen.length < members.length ? 'active' : 'done';
   const health = order.find((one) => seen.includes(one) && one !== 'done') ?? worst;

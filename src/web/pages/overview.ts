@@ -49,13 +49,13 @@ export function overview(context: WebContext, reader: Reader): Page {
   const body = html`<h1>${headline(clouds, all, now)}</h1>
     ${
       all.length === 0
-        ? html`<p>There is no resource yet. Make a cloud:</p>
+        ? html`<p>No resources found. To create the sample control plane, run this command in the repository:</p>
             <pre>kubectl apply -k samples/</pre>`
         : ''
     }
     ${clouds.map((cloud) => cloudSection(cloud, cards([cloud.summary, ...cloud.members], cloud.summary), now))}
     ${others.length === 0 ? '' : othersSection(others, cards(others), clouds.length > 0)}
-    <h2>By kind</h2>
+    <h2>Resources by kind</h2>
     <div class="cards kinds">
       ${view.kinds.map((kind) =>
         kindCard(
@@ -64,8 +64,8 @@ export function overview(context: WebContext, reader: Reader): Page {
         ),
       )}
     </div>
-    <h2>What happened last</h2>
-    ${happenings(context, reader, all)}`;
+    <h2>Recent activity</h2>
+    ${happenings(context, reader)}`;
   return { title: 'Overview', path: '/', follows: '', body };
 }
 
@@ -97,7 +97,7 @@ function cloudsOf({ view }: WebContext, reader: Reader, all: readonly Summary[])
 }
 
 function headline(clouds: readonly Cloud[], all: readonly Summary[], now: number): string {
-  if (all.length === 0) return 'No clouds yet';
+  if (all.length === 0) return 'No control planes';
   if (clouds.length === 0) {
     const ready = readyIn(all);
     return ready === all.length
@@ -108,12 +108,14 @@ function headline(clouds: readonly Cloud[], all: readonly Summary[], now: number
   const [only] = clouds;
   if (clouds.length === 1 && only !== undefined)
     return `${only.summary.namespace}/${only.summary.name} is ${servingOf(only, now)}`;
-  return up === clouds.length ? `All ${up} clouds are up` : `${up} of ${clouds.length} clouds are up`;
+  return up === clouds.length
+    ? `All ${up} control planes are available`
+    : `${up} of ${clouds.length} control planes are available`;
 }
 
 function servingOf({ cr, summary }: Cloud, now: number): string {
-  if (summary.available === 'True') return 'up';
-  return spansOf(cr, now).some(({ is }) => is === 'serving') ? 'down' : 'not up yet';
+  if (summary.available === 'True') return 'available';
+  return spansOf(cr, now).some(({ is }) => is === 'serving') ? 'unavailable' : 'not available yet';
 }
 
 function cloudSection(cloud: Cloud, stories: Html, now: number): Html {
@@ -124,7 +126,7 @@ function cloudSection(cloud: Cloud, stories: Html, now: number): Html {
   return html`<section class="cloud" id="cloud-${keyFor(summary)}" aria-label="${summary.name}">
     <h2>
       <a href="${linkTo(summary)}">${summary.name}</a> <span class="note">in ${summary.namespace}</span>
-      ${pill(isServing ? 'done' : state === 'down' ? 'failed' : 'active', state)}
+      ${pill(isServing ? 'done' : state === 'unavailable' ? 'failed' : 'active', state)}
       <span class="note"
         >${ready} of ${members.length} services
         Ready${summary.ready === 'True' ? '' : html`, ${since(summary.cause?.since ?? summary.since, now)}`}</span
@@ -143,7 +145,7 @@ function othersSection(others: readonly Summary[], stories: Html, isBesides: boo
   const ready = readyIn(others);
   return html`<section aria-label="Other resources">
     <h2>
-      ${isBesides ? 'Not part of a cloud' : 'Resources'}
+      ${isBesides ? 'Standalone resources' : 'Resources'}
       <span class="note">${ready} of ${others.length} Ready</span>
     </h2>
     ${stories}
@@ -153,12 +155,12 @@ function othersSection(others: readonly Summary[], stories: Html, isBesides: boo
 function storiesIn(stories: readonly Story[], card: (story: Story) => Html): Html {
   const more = stories.length - mostStories;
   return html`${stories.slice(0, mostStories).map(card)}
-  ${more > 0 ? html`<p><a href="/instances">and ${more} more</a></p>` : ''}`;
+  ${more > 0 ? html`<p><a href="/resources">and ${more} more</a></p>` : ''}`;
 }
 
 function kindCard({ declaration: { kind, about } }: Kind, mine: readonly Summary[]): Html {
   return html`<div class="card">
-    <a href="/machines/${kind}" title="${about}">${kind}</a>
+    <a href="/statemachines/${kind}" title="${about}">${kind}</a>
     ${
       mine.length === 0
         ? html`<span class="note">none</span>`
@@ -166,7 +168,7 @@ function kindCard({ declaration: { kind, about } }: Kind, mine: readonly Summary
             const count = mine.filter((summary) => summary.health === health).length;
             return count === 0
               ? ''
-              : html`<a href="/instances?kind=${kind}&health=${health}"
+              : html`<a href="/resources?kind=${kind}&health=${health}"
                   >${pill(health, `${count} ${words[health]}`)}</a
                 > `;
           })
@@ -175,7 +177,7 @@ function kindCard({ declaration: { kind, about } }: Kind, mine: readonly Summary
 }
 
 /** All of the last hour, and of longer ago so that a quiet cloud tells something, too. */
-function happenings(context: WebContext, reader: Reader, all: readonly Summary[]): Html {
+function happenings(context: WebContext, reader: Reader): Html {
   const { view } = context;
   const now = view.now();
   const seen = view.kinds.flatMap((kind) =>
@@ -187,11 +189,11 @@ function happenings(context: WebContext, reader: Reader, all: readonly Summary[]
   const told = happeningsOf(seen);
   const hourAgo = new Date(now - 3_600_000).toISOString();
   const lines = told.slice(0, most).filter(({ at }, index) => index < fewest || at >= hourAgo);
-  if (lines.length === 0) return html`<p class="note">${all.length === 0 ? 'Nothing.' : 'Nothing has moved yet.'}</p>`;
+  if (lines.length === 0) return html`<p class="note">No activity yet.</p>`;
   return html`<ul class="history">
       ${lines.map((line) => happeningLine(line, now))}
     </ul>
-    ${told.length === lines.length ? '' : html`<p class="note">${told.length - lines.length} more are remembered: <code>kubectl openstack history -A</code>, or on the page of each resource.</p>`}`;
+    ${told.length === lines.length ? '' : html`<p class="note">${told.length - lines.length} older entries are not shown. To see them, run <code>kubectl openstack history -A</code> or open the page of a resource.</p>`}`;
 }
 
 function happeningLine(line: Happening, now: number): Html {

@@ -15,8 +15,8 @@ export interface Assets {
 
 const places = [
   ['/', 'Overview'],
-  ['/instances', 'Resources'],
-  ['/machines', 'Machines'],
+  ['/resources', 'Resources'],
+  ['/statemachines', 'State machines'],
   ['/dependencies', 'Dependencies'],
   ['/help', 'Help'],
 ] as const;
@@ -40,9 +40,9 @@ export function documentFor(
 <noscript><meta http-equiv="refresh" content="10"></noscript>
 </head>
 <body${follows === undefined ? '' : html` data-follows="${follows}"`}>
-<a class="skip" href="#main">Skip to the content</a>
+<a class="skip" href="#main">Skip to main content</a>
 <header class="top"><strong>openstack-operator</strong>
-<nav aria-label="Pages">${places.map(([place, name]) => html`<a href="${place}" ${here(place) ? html` aria-current="page"` : ''}>${name}</a>`)}</nav>
+<nav aria-label="Main">${places.map(([place, name]) => html`<a href="${place}" ${here(place) ? html` aria-current="page"` : ''}>${name}</a>`)}</nav>
 <span class="live" id="live" role="status" aria-live="polite"></span>
 <button type="button" id="theme" hidden>Dark</button>${hasSession ? html`<form method="post" action="/sign-out"><button>Sign out</button></form>` : ''}
 </header>

@@ -40,8 +40,7 @@ function outageLine(context: WebContext, reader: Reader, cr: KubeObject, outage:
   });
   const of = { kind: root.kind, name: root.cr.metadata.name };
   return html`<li id="outage-${outage.startTime ?? outage.endTime}">
-    It
-    <strong class="${outage.remainedAvailable === true ? 'partly' : 'no'}">${troubleOf(outage)}</strong>
+    The resource <strong class="${outage.remainedAvailable === true ? 'partly' : 'no'}">${troubleOf(outage)}</strong>
     ${periodOf(outage, now)}:
     ${root === one ? '' : html`<a href="${linkTo({ ...of, namespace })}">${of.kind}/${of.name}</a>: `}${linked(context, reader, cr, root.outage.message)}
   </li>`;
@@ -54,7 +53,7 @@ export function passed(
   seq: number | undefined,
   { edges, nodes }: Geometry,
 ): Html {
-  if (history.length === 0) return html`<p class="note">It has not moved yet.</p>`;
+  if (history.length === 0) return html`<p class="note">No transitions yet.</p>`;
   const inside = (state: string): readonly string[] =>
     nodes.filter(({ id, parent, isInitial }) => id === state || (parent === state && isInitial)).map(({ id }) => id);
   const isKnown = (from: string, to: string): boolean =>
@@ -72,7 +71,7 @@ export function passed(
         ([index, { at, from, to, why }]) =>
           html`<li id="${at}-${to}" ${index === seq ? html` aria-current="true"` : ''}>
             <a href="${here}?seq=${index}">${clock(at)}</a> ${from} → <strong>${to}</strong>:
-            ${why}${isKnown(from, to) ? '' : html` <em class="no">today's machine has no such arrow</em>`}
+            ${why}${isKnown(from, to) ? '' : html` <em class="no">(this transition does not exist in the current state machine)</em>`}
           </li>`,
       )}
   </ol>`;

@@ -27,7 +27,7 @@ export function since(at: string | undefined, now: number): Html | '' {
 }
 
 export function linkTo({ kind, namespace, name }: { kind: string; namespace: string; name: string }): string {
-  return `/instances/${[kind, namespace, name].map(encodeURIComponent).join('/')}`;
+  return `/resources/${[kind, namespace, name].map(encodeURIComponent).join('/')}`;
 }
 
 const heads = ['Resource', 'Namespace', 'Status', 'State', 'Waiting for', 'Since'];
@@ -84,7 +84,7 @@ export function takeAlong(path: string, name: string): Html {
   const file = (ending: string, label: string) =>
     html`<a href="${path}.${ending}" download="${name}.${ending}">${label}</a>`;
   return html`<p>
-    Save this diagram: ${file('svg', 'SVG')} · ${file('mmd', 'Mermaid')} · ${file('json', 'JSON')}
+    Download diagram: ${file('svg', 'SVG')} · ${file('mmd', 'Mermaid')} · ${file('json', 'JSON')}
     <button type="button" data-png="${path}.svg">PNG</button>
   </p>`;
 }

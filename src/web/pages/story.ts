@@ -13,7 +13,7 @@ export function storyCard({ root, holdsUp }: Story, advice: Advice | undefined, 
     <h3>
       <a href="${linkTo(root)}">${root.kind}/${root.name}</a> ${pill(root.health)}
       <span class="note"
-        >${since(root.cause?.since ?? root.since, now)}${root.available === 'True' ? '; it is up all the same' : ''}</span
+        >${since(root.cause?.since ?? root.since, now)}${root.available === 'True' ? ', still available' : ''}</span
       >
     </h3>
     <p class="message">${messageOf(root)}</p>

@@ -60,12 +60,12 @@ function summaryOf({ kind, metadata }: KubeObject, spans: readonly Span[], begin
 }
 
 function inWords(spans: readonly Span[], begin: number, now: number): string {
-  if (spans.every(({ is }) => is === 'changing' || is === 'paused')) return 'It has not been up yet.';
+  if (spans.every(({ is }) => is === 'changing' || is === 'paused')) return 'No uptime recorded yet.';
   const within = `in the last ${lasting(now - begin)}`;
   const down = spans.filter(({ is }) => is === 'down');
   const total = down.reduce((sum, { from, until }) => sum + until - Math.max(from, begin), 0);
-  if (down.length === 0) return `Never down ${within}.`;
-  return `Down for ${lasting(total)} ${within}${down.length === 1 ? '' : `, in ${down.length} outages`}.`;
+  if (down.length === 0) return `No downtime ${within}.`;
+  return `Unavailable for ${lasting(total)} ${within}${down.length === 1 ? '' : ` (${down.length} outages)`}.`;
 }
 
 export function headlineOf(cr: KubeObject, now: number, others: readonly KubeObject[] = []): string {
@@ -78,7 +78,7 @@ export function headlineOf(cr: KubeObject, now: number, others: readonly KubeObj
 }
 
 export function troubleOf({ remainedAvailable, endTime }: Pick<Outage, 'remainedAvailable' | 'endTime'>): string {
-  return `${endTime === undefined ? 'has been' : 'was'} ${remainedAvailable === true ? 'degraded' : 'down'}`;
+  return `${endTime === undefined ? 'has been' : 'was'} ${remainedAvailable === true ? 'degraded' : 'unavailable'}`;
 }
 
 /** From when to when, and how long. */
@@ -89,7 +89,7 @@ export function periodOf(
   const long =
     startTime === undefined ? '' : lasting((endTime === undefined ? now : Date.parse(endTime)) - Date.parse(startTime));
   const again = count === undefined ? '' : `, ${count} times`;
-  if (startTime === undefined) return html`until ${clock(endTime)}, nobody saw since when`;
+  if (startTime === undefined) return html`until ${clock(endTime)} (start time unknown)`;
   if (endTime === undefined)
     return html`since ${clock(startTime)} (<time datetime="${startTime}" data-lasts>${long}</time>${again})`;
   return html`${clock(startTime)} – ${clock(endTime)} (${long}${again})`;

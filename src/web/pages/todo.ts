@@ -4,7 +4,7 @@ import { html, type Html } from '../html.ts';
 /** What to do: one message, and the commands for it. */
 export function todo(advice: Advice | undefined): Html | '' {
   if (advice === undefined) return '';
-  const { about, commands } = advice;
-  return html`<p><strong>What to do:</strong> ${about}</p>
+  const { description, commands } = advice;
+  return html`<p><strong>Suggested action:</strong> ${description}</p>
     ${commands.length === 0 ? '' : html`<pre class="commands">${commands.join('\n')}</pre>`}`;
 }

@@ -2,6 +2,7 @@ import { stringify } from 'yaml';
 import type { KubeObject } from '../../kube/object.ts';
 import type { Reader } from '../access/access.ts';
 import { childrenOf, instanceIn, type WebContext } from '../context.ts';
+import { progressLabel } from '../health.ts';
 import { html, type Html } from '../html.ts';
 import type { Prediction } from '../whatif.ts';
 import type { Asked } from './instance.ts';
@@ -20,30 +21,30 @@ export async function whatIf(
   const here = linkTo(summary);
   const images = imagesOf((await childrenOf(context, reader, kind, cr)).shown);
   const body = html`<p class="crumbs"><a href="${here}">${summary.kind}/${summary.name}</a></p>
-    <h1>What if?</h1>
-    <p class="note">Asked of the machine itself, on a copy. Nothing is written.</p>
+    <h1>Preview a change</h1>
+    <p class="note">The preview runs the state machine on a copy of the resource. The cluster is not modified.</p>
     <form method="get" action="${here}/whatif">
       <label
-        >With these fields of the spec (YAML)<textarea name="spec" rows="5" spellcheck="false">
+        >Spec fields to change (YAML)<textarea name="spec" rows="5" spellcheck="false">
 ${text ?? 'replicas: 3\n'}</textarea>
       </label>
-      <p><button>Ask</button></p>
+      <p><button>Preview</button></p>
     </form>
     ${answer === undefined ? '' : typeof answer === 'string' ? html`<p class="message failed">${answer}</p>` : predictionOf(answer, kind.stepNames)}
-    <h2>Its spec now</h2>
+    <h2>Current spec</h2>
     <pre>${stringify(cr['spec'] ?? {}, { lineWidth: 0 })}</pre>
-    ${images.length === 0 ? '' : html`<p>It runs ${images.map((image, index) => html`${index === 0 ? '' : ', '}<code>${image}</code>`)}.</p>`}
+    ${images.length === 0 ? '' : html`<p>Images in use: ${images.map((image, index) => html`${index === 0 ? '' : ', '}<code>${image}</code>`)}.</p>`}
     <details>
-      <summary>Fields that a ${summary.kind} may have</summary>
+      <summary>${summary.kind} spec fields</summary>
       ${table(
-        ['Field', 'Means'],
+        ['Field', 'Description'],
         Object.entries(kind.declaration.spec.shape).map(([field, { description }]) => [
           html`<span class="mono">${field}</span>`,
           description ?? '',
         ]),
       )}
     </details>`;
-  return { title: `What if: ${summary.kind}/${summary.name}`, path: '/instances', body };
+  return { title: `Preview: ${summary.kind}/${summary.name}`, path: '/resources', body };
 }
 
 /** What its workloads run: where the spec names no image, nothing else tells what could be changed. */
@@ -57,24 +58,25 @@ interface Workload {
 }
 
 /** Where it would come to rest; and since a machine moves on as things get done, the way that is left from there. */
-function headlineOf({ from, to, steps, ways }: Prediction, order: readonly string[]): Html {
-  const onward = ways.filter(({ leads }) => leads === 'on');
+function headlineOf({ from, to, steps, transitions }: Prediction, order: readonly string[]): Html {
+  const onward = transitions.filter(({ leads }) => leads === 'on');
   if (from === to) {
     const because = onward.flatMap(({ terms }) => terms).find(({ holds }) => !holds)?.because ?? '';
-    return html`It would stay in <strong>${to}</strong>${because === '' ? '.' : `, for it still waits: ${because}`}`;
+    return html`The resource would stay in state
+      <strong>${to}</strong>${because === '' ? '.' : `. The next step is not complete: ${because}`}`;
   }
   const stages = ['Pending', ...order, 'Ready'];
   const [start, rest] = [stages.indexOf(from), stages.indexOf(to)];
-  const direction = start < 0 || rest < 0 ? '' : rest < start ? 'back ' : 'on ';
+  const direction = start < 0 || rest < 0 ? '' : rest < start ? 'back ' : 'forward ';
   const held = steps.find(({ is }) => is === 'blocked');
   const left = rest < 0 || onward.length === 0 ? [] : stages.slice(rest + 1);
   const then =
     held !== undefined
-      ? `, and wait there: ${held.message}`
+      ? ` and then be blocked: ${held.message}`
       : left.length > 0
-        ? `, and from there on to ${left.join(' → ')}, each as soon as its step is done.`
+        ? `. It would then continue through ${left.join(' → ')} as each step completes.`
         : '.';
-  return html`It would go from <strong>${from}</strong> ${direction}to <strong>${to}</strong>${then}`;
+  return html`The resource would move from state <strong>${from}</strong> ${direction}to <strong>${to}</strong>${then}`;
 }
 
 function predictionOf(prediction: Prediction, order: readonly string[]): Html {
@@ -85,19 +87,19 @@ function predictionOf(prediction: Prediction, order: readonly string[]): Html {
       steps.length === 0
         ? html`<p>No step would change.</p>`
         : html`${table(
-            ['Step', 'Is', 'Would be', 'Because'],
+            ['Step', 'Current status', 'Predicted status', 'Message'],
             steps.map((step) => [
               step.name,
-              step.before,
-              `${step.is}${step.is === 'done' && !step.healthy ? ', with work to do' : ''}`,
+              progressLabel(step.before),
+              `${progressLabel(step.is)}${step.is === 'done' && !step.healthy ? ', update pending' : ''}`,
               step.message,
             ]),
           )}`
     }
     ${
       requests.length === 0
-        ? html`<p>Nothing would be asked of the cluster.</p>`
-        : html`<p>First it would:</p>
+        ? html`<p>The operator would not modify any objects.</p>`
+        : html`<p>The operator would start with these actions:</p>
             <ul>
               ${requests.map(({ verb, object, why }) => html`<li>${verb} <strong>${object}</strong>${why === undefined ? '' : `: ${why}`}</li>`)}
             </ul>`

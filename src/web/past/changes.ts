@@ -21,7 +21,7 @@ export function lastRotation(cr: KubeObject): Change | undefined {
 
 function lastWrite({ metadata }: KubeObject, has: (fields: Fields) => boolean): Change | undefined {
   const writes = (metadata.managedFields ?? []) as readonly Partial<Write>[];
-  const found = writes.flatMap(({ fieldsV1 = {}, manager = 'somebody', time, subresource = '' }) =>
+  const found = writes.flatMap(({ fieldsV1 = {}, manager = 'an unknown client', time, subresource = '' }) =>
     has(fieldsV1) && subresource === '' && time !== undefined ? [{ at: time, by: manager }] : [],
   );
   return found.sort((a, b) => (a.at < b.at ? 1 : -1))[0];

@@ -54,7 +54,7 @@ describe('an outage', () => {
 
   it('is told once, with all that it held up', () => {
     const outages = happeningsOf(all).filter(({ outage }) => outage !== undefined);
-    expect(outages.map(({ name, heldUp }) => [name, heldUp])).toEqual([
+    expect(outages.map(({ name, blocked }) => [name, blocked])).toEqual([
       ['g', undefined],
       ['db', ['Nova/n', 'Keystone/k']],
     ]);

@@ -11,7 +11,7 @@ export interface Happening extends Passage {
   readonly name: string;
   readonly outage?: Pick<Outage, 'startTime' | 'endTime' | 'count' | 'remainedAvailable'>;
   /** Resources that were not Ready for the same cause, as Kind/name. */
-  readonly heldUp?: readonly string[];
+  readonly blocked?: readonly string[];
 }
 
 interface Told {
@@ -35,7 +35,7 @@ export function happeningsOf(entries: readonly Told[], all: readonly Told[] = en
   const outages = down.flatMap((one): Happening[] => {
     const root = roots.get(one) ?? one;
     if (!isAsked.has(one.cr) || (root !== one && isAsked.has(root.cr))) return [];
-    const heldUp = down.filter((other) => other !== one && roots.get(other) === one).map(nameOf);
+    const blocked = down.filter((other) => other !== one && roots.get(other) === one).map(nameOf);
     const { cr, kind, outage } = one;
     const { startTime, endTime, count, remainedAvailable } = outage;
     return [
@@ -56,7 +56,7 @@ export function happeningsOf(entries: readonly Told[], all: readonly Told[] = en
           ...(count === undefined ? {} : { count }),
           ...(remainedAvailable === undefined ? {} : { remainedAvailable }),
         },
-        ...(heldUp.length === 0 ? {} : { heldUp: [...new Set(heldUp)] }),
+        ...(blocked.length === 0 ? {} : { blocked: [...new Set(blocked)] }),
       },
     ];
   });

@@ -39,10 +39,13 @@ export function spansOf(cr: KubeObject, now: number): Span[] {
     if (to === 'Ready' || to === 'Degraded') wasReady = true;
     const [is, says] =
       to === 'Ready' || to === 'Degraded'
-        ? (['serving', 'up'] as const)
+        ? (['serving', 'available'] as const)
         : to === 'Paused'
           ? (['paused', 'paused'] as const)
-          : (['changing', `being ${to.startsWith('Deleting') ? 'deleted' : wasReady ? 'changed' : 'set up'}`] as const);
+          : ([
+              'changing',
+              `being ${to.startsWith('Deleting') ? 'deleted' : wasReady ? 'updated' : 'created'}`,
+            ] as const);
     return { is, says, from: at, until };
   });
   return joined(outagesOf(cr).reduce((spans, outage) => withOutage(spans, outage, now), life));
@@ -53,7 +56,7 @@ function withOutage(spans: readonly Span[], outage: Outage, now: number): Span[]
   // Of one that nobody saw begin only the end is known.
   const from = outage.startTime === undefined ? until - 1000 : Date.parse(outage.startTime);
   const [is, says] =
-    outage.remainedAvailable === true ? (['partly', 'degraded'] as const) : (['down', 'down'] as const);
+    outage.remainedAvailable === true ? (['partly', 'degraded'] as const) : (['down', 'unavailable'] as const);
   const before = spans
     .filter((span) => span.from < from)
     .map((span) => ({ ...span, until: Math.min(span.until, from) }));

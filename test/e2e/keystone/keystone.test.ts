@@ -96,9 +96,9 @@ describe('Keystone with MariaDB and Memcached', () => {
         };
         const headers = { Authorization: `Bearer ${bearer}` };
         return [
-          await ask('/instances'),
-          await ask(`/instances/Keystone/${cloud}/keystone/why`, headers),
-          await ask('/instances', headers),
+          await ask('/resources'),
+          await ask(`/resources/Keystone/${cloud}/keystone/why`, headers),
+          await ask('/resources', headers),
         ];
       },
     );

@@ -40,7 +40,7 @@ export function decideFrom(machine: Machine, state: string, facts: Facts): Decis
   const start = machine.resolveState({ value: valueOf(state), context: { facts } });
   const [snapshot, actions] = transition(machine, start, { type: 'OBSERVED', facts });
   if (snapshot.status === 'error') {
-    throw new Error(`the machine ${machine.id} failed in ${state}`, { cause: snapshot.error });
+    throw new Error(`The ${machine.id} state machine failed in state ${state}`, { cause: snapshot.error });
   }
   const nodes = getStateNodes(machine.root, snapshot.value);
   return {

@@ -63,7 +63,12 @@ export function fold(findings: readonly Finding[], need: StepFact | undefined): 
       return { ...said(ill), is: 'done', healthy: false, reason: 'Drifted', message: `${ill.message}${why}` };
     }
     const messages = findings.filter((finding) => finding.reason !== 'NotNeeded').map((finding) => finding.message);
-    return { is: 'done', healthy: true, reason: 'Done', message: messages.join('; ') || 'nothing is asked for' };
+    return {
+      is: 'done',
+      healthy: true,
+      reason: 'Done',
+      message: messages.join('; ') || 'The spec requires no objects for this step',
+    };
   }
   if (open.is === 'failed' || open.is === 'lost') return { ...said(open), is: open.is, healthy: false };
   // What only a person can mend is said before what may mend itself.

@@ -38,7 +38,7 @@ export function machineFor(kind: Kind) {
   live.forEach((name, index) => {
     const next = steps[index];
     states[name] = {
-      description: index === 0 ? 'Nothing is there yet.' : aboutStep(kind, name),
+      description: index === 0 ? 'Initial state. The first step is not complete yet.' : aboutStep(kind, name),
       tags: ['live'],
       invoke: invokes([{ verb: 'hold' }, ...effectsOf(kind, index + 1)]),
       always: [
@@ -58,15 +58,15 @@ export function machineFor(kind: Kind) {
       arrow(name, to, [term]),
     ],
   });
-  states['Ready'] = done('Ready', 'Degraded', { name: 'ill' }, 'Every step is done and works.');
+  states['Ready'] = done('Ready', 'Degraded', { name: 'ill' }, 'All steps are complete and healthy.');
   states['Degraded'] = done(
     'Degraded',
     'Ready',
     { name: 'well' },
-    'Every step has been done, and something of it does not work or is being changed.',
+    'All steps are complete, but a component is unhealthy or is being updated.',
   );
   states['Paused'] = {
-    description: 'A person asked for no more changes; what is there is still watched.',
+    description: 'Reconciliation is paused. The operator still reports status, but changes no objects.',
     always: [
       arrow('Paused', 'Deleting', [{ name: 'lifecycle', is: 'deleting' }]),
       arrow('Paused', 'Pending', [{ name: 'lifecycle', is: 'live' }]),
@@ -117,14 +117,14 @@ function leaving(from: string): object[] {
 function deleting(): object {
   const names = ['Requested', ...deletionSteps];
   const about: Record<string, string> = {
-    Requested: 'Waits while another resource refers to it.',
-    Unreferenced: 'Nothing refers to it; its workloads are being stopped.',
-    Stopped: 'Its workloads are gone; clean-up is under way.',
-    CleanedUp: 'Clean-up is done; its data is being removed.',
-    Removed: 'All that goes is gone; the finalizer is being taken away.',
+    Requested: 'Deletion was requested. The operator waits until no other resource references this one.',
+    Unreferenced: 'No other resource references this one. The operator is stopping the workloads.',
+    Stopped: 'The workloads have stopped. The operator is running the cleanup Jobs, if there are any.',
+    CleanedUp: 'Cleanup is complete. The operator is deleting or retaining the data according to the deletion policy.',
+    Removed: 'All deletion steps are complete. The operator is removing the finalizer.',
   };
   return {
-    description: 'The resource is being deleted, in steps.',
+    description: 'The resource is being deleted. The nested states show the progress.',
     initial: 'Requested',
     always: [arrow('Deleting', 'Pending', [{ name: 'not', is: 'deleting' }])],
     states: Object.fromEntries(

@@ -17,6 +17,12 @@ export interface Answer {
   readonly because: string;
 }
 
+const lifecycleMessages: Readonly<Record<Lifecycle, string>> = {
+  live: 'The resource is neither paused nor being deleted',
+  paused: 'The resource is paused',
+  deleting: 'The resource is being deleted',
+};
+
 export function evaluate(term: Term, facts: Facts): Answer {
   switch (term.name) {
     case 'lifecycle':
@@ -26,14 +32,14 @@ export function evaluate(term: Term, facts: Facts): Answer {
         term: describeTerm(term),
         holds,
         read: { path: 'lifecycle', value: facts.lifecycle, wanted: term.name === 'not' ? `not ${term.is}` : term.is },
-        because: `the resource is ${facts.lifecycle}`,
+        because: lifecycleMessages[facts.lifecycle],
       };
     }
     case 'well':
     case 'ill': {
       const [step, fact] = illness(facts) ?? ['steps'];
       return {
-        term: term.name,
+        term: describeTerm(term),
         holds: (fact === undefined) === (term.name === 'well'),
         read: {
           path: `${step}.healthy`,
@@ -41,7 +47,7 @@ export function evaluate(term: Term, facts: Facts): Answer {
           wanted: String(term.name === 'well'),
           ...objectOf(fact),
         },
-        because: fact?.message ?? 'every step is done and works',
+        because: fact?.message ?? 'All steps are complete and healthy',
       };
     }
     case 'done':
@@ -70,20 +76,22 @@ function objectOf(fact: StepFact | undefined): { readonly object?: string } {
 export function describeTerm(term: Term): string {
   switch (term.name) {
     case 'lifecycle':
-      return term.is;
+      return term.is === 'live' ? 'resumed' : term.is;
     case 'not':
       return `not ${term.is}`;
     case 'done':
+      return `done(${term.step})`;
     case 'lost':
-      return `${term.name}(${term.step})`;
+      return `stepIncomplete(${term.step})`;
     case 'well':
+      return 'healthy';
     case 'ill':
-      return term.name;
+      return 'unhealthy';
   }
 }
 
 function factOf(step: string, facts: Facts): StepFact {
   const found = facts.steps[step] ?? facts.deletion[step as DeletionStep];
-  if (found === undefined) throw new Error(`no fact for the step '${step}'`);
+  if (found === undefined) throw new Error(`Step '${step}' has no observed state`);
   return found;
 }

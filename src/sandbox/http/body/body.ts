@@ -78,7 +78,7 @@ function checkMediaType(contentType: string | undefined): void {
   const mediaType = mediaTypeOf(contentType);
   if (['', 'application/json', 'application/yaml'].includes(mediaType)) return;
   if (mediaType.startsWith('application/vnd.kubernetes.protobuf') || mediaType.startsWith('application/cbor')) {
-    const why = `the sandbox does not read ${mediaType}: write the object to a file and use kubectl apply -f`;
+    const why = `the sandbox does not support the content type ${mediaType} for this request. Save the object to a file and use kubectl apply -f`;
     throw new Refusal('Unsupported', why, 415, undefined, 'UnsupportedMediaType');
   }
   const accepted = 'application/json, application/yaml, application/vnd.kubernetes.protobuf';
@@ -107,7 +107,7 @@ function checkCustomType(value: JsonObject, asked: ResourceType, text: string): 
 function yamlRecord(text: string): JsonObject {
   const value = parseYaml(text, { maxAliasCount: 100 }) as unknown;
   if (value === null) return {};
-  if (!isRecord(value)) throw new SyntaxError('it is no object');
+  if (!isRecord(value)) throw new SyntaxError('the body is not an object');
   return value;
 }
 

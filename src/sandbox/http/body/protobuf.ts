@@ -12,7 +12,7 @@ export const PROTOBUF = 'application/vnd.kubernetes.protobuf';
 export function fromProtobuf(body: Buffer): JsonObject | undefined {
   if (body.length === 0) return undefined;
   try {
-    if (body.subarray(0, 4).toString('latin1') !== MAGIC) throw new Error('it does not begin with k8s\\x00');
+    if (body.subarray(0, 4).toString('latin1') !== MAGIC) throw new Error('missing prefix k8s\\x00');
     const { 1: type = NOTHING, 2: raw = NOTHING } = bytesIn(body.subarray(4));
     const { 1: apiVersion = '', 2: kind = '' } = textsIn(type);
     const group = apiVersion.includes('/') ? apiVersion.split(/[./]/)[0] : undefined;
@@ -20,7 +20,7 @@ export function fromProtobuf(body: Buffer): JsonObject | undefined {
     return name === undefined ? undefined : { apiVersion, kind, ...message(name, raw) };
   } catch (error) {
     throw badRequest(
-      `the body is no protobuf of Kubernetes: ${error instanceof Error ? error.message : String(error)}`,
+      `the request body is not a valid Kubernetes protobuf message: ${error instanceof Error ? error.message : String(error)}`,
     );
   }
 }
@@ -122,7 +122,7 @@ function* partsOf(bytes: Buffer): Generator<[number: number, part: Part]> {
     let value = 0n;
     for (let shift = 0n; ; shift += 7n) {
       const byte = bytes[at++];
-      if (byte === undefined || shift > 63n) throw new Error('it ends within a number');
+      if (byte === undefined || shift > 63n) throw new Error('truncated varint');
       value |= BigInt(byte & 0x7f) << shift;
       if (byte < 0x80) return value;
     }
@@ -130,14 +130,14 @@ function* partsOf(bytes: Buffer): Generator<[number: number, part: Part]> {
   while (at < bytes.length) {
     const tag = Number(varint());
     const wire = tag & 7;
-    if (wire !== 0 && wire !== 2) throw new Error(`it has a field of wire type ${wire}`);
+    if (wire !== 0 && wire !== 2) throw new Error(`unsupported wire type ${wire}`);
     const value = varint();
     if (wire === 0) {
       yield [tag >>> 3, value];
       continue;
     }
     const end = at + Number(value);
-    if (end > bytes.length) throw new Error('it ends within a field');
+    if (end > bytes.length) throw new Error('truncated field');
     yield [tag >>> 3, bytes.subarray(at, end)];
     at = end;
   }

@@ -36,7 +36,7 @@ function mergeRecord(live: JsonObject, patch: JsonObject, topology: Topology): J
       continue;
     }
     if (key.startsWith('$setElementOrder/')) continue;
-    if (key.startsWith('$')) throw unsupported(`the directive ${key} of strategic merge patches`);
+    if (key.startsWith('$')) throw unsupported(`the strategic merge patch directive ${key}`);
     const inner = fieldTopology(topology, key);
     if (value === null) delete merged[key];
     else if (Array.isArray(value)) merged[key] = mergeList(merged[key], value, inner);
@@ -63,7 +63,7 @@ function mergeList(live: unknown, patch: readonly unknown[], topology: Topology)
   }
   const merged = [...old];
   for (const item of patch) {
-    if (!isRecord(item)) throw badRequest('an item of a list that is merged by key has to be an object');
+    if (!isRecord(item)) throw badRequest('items of a list with a merge key must be objects');
     const at = merged.findIndex((other) => isRecord(other) && other[key] === item[key]);
     if (item['$patch'] === 'delete') {
       if (at >= 0) merged.splice(at, 1);

@@ -25,16 +25,16 @@ const META_NAMES = new Set(['ObjectMeta', 'ListMeta', 'OwnerReference', 'Managed
 
 /** What every object says of itself. */
 export const IDENTITY = {
-  apiVersion: { description: 'Group and version in which the object is written.', type: 'string' },
-  kind: { description: 'What kind of object it is.', type: 'string' },
+  apiVersion: { description: 'API group and version of the object.', type: 'string' },
+  kind: { description: 'Kind of the object.', type: 'string' },
 };
 
 export const METADATA = {
-  description: 'Name, labels and what the server keeps about the object.',
+  description: 'Standard object metadata, such as the name and labels.',
   ...refTo(`${META}.ObjectMeta`),
 };
 
-export const LIST_METADATA = { description: 'About the list itself.', ...refTo(`${META}.ListMeta`) };
+export const LIST_METADATA = { description: 'Standard list metadata.', ...refTo(`${META}.ListMeta`) };
 
 /** Values with a shape of their own that are no object. */
 export const SCALARS = {
@@ -44,9 +44,9 @@ export const SCALARS = {
 } as const;
 
 export const SCALAR_SCHEMAS: Schemas = {
-  [SCALARS.FieldsV1]: { description: 'Fields that somebody owns, as a tree of their names.', type: 'object' },
+  [SCALARS.FieldsV1]: { description: 'Fields that a field manager owns, as a tree of field names.', type: 'object' },
   [SCALARS.IntOrString]: {
-    description: 'A number, or a text: a name, or a percentage.',
+    description: 'An integer, or a string such as a name or a percentage.',
     format: 'int-or-string',
     oneOf: [{ type: 'integer' }, { type: 'string' }],
   },

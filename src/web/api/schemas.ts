@@ -1,0 +1,49 @@
+/** Response schemas of the HTTP API. */
+import { z } from 'zod';
+import { Summary } from '../instances.ts';
+
+export const Machine = z.object({
+  kind: z.string(),
+  version: z.int(),
+  hash: z.string().describe('Hash of the states and transitions'),
+  states: z.array(z.string()),
+  coverage: z
+    .object({
+      transitions: z.int().describe('Total number of transitions'),
+      byClusterChange: z.int().describe('Transitions that the tests triggered by changing cluster objects'),
+      byStatusRestore: z.int().describe('Transitions that the tests triggered only by restoring an earlier status'),
+    })
+    .optional()
+    .describe('Transition coverage of the model-based tests'),
+  counts: z.record(z.string(), z.int()).describe('Number of resources in each state'),
+});
+export const History = z.object({
+  items: z.array(z.object({ at: z.string(), from: z.string(), to: z.string(), why: z.string() })),
+});
+export const hidden = z
+  .array(z.string())
+  .describe('Kinds that are omitted because you do not have permission to list them in this namespace');
+export const Instance = Summary.extend({
+  conditions: z.array(
+    z.object({
+      type: z.string(),
+      status: z.string(),
+      reason: z.string(),
+      message: z.string(),
+      lastTransitionTime: z.string(),
+      observedGeneration: z.int().optional(),
+    }),
+  ),
+  snapshot: z
+    .object({ value: z.unknown(), status: z.string(), context: z.object({}) })
+    .describe('Current state as an XState snapshot'),
+});
+export const List = z.object({
+  items: z.array(Summary),
+  metadata: z.object({
+    resourceVersion: z.string(),
+    total: z.int(),
+    remainingItemCount: z.int(),
+    continue: z.string().optional(),
+  }),
+});
