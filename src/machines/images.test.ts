@@ -72,7 +72,7 @@ describe('an image that is not allowed', () => {
     const broker = () => cloud.cr('RabbitMQ', 'rabbitmq');
     const isRefused = () => stalledBy(broker())?.reason === 'ImageNotAllowed';
     expect(await cloud.clock.until(isRefused)).toBe(true);
-    const status = { machine: { record: { settled: { server: strange, zzz: strange } } } };
+    const status = { machine: { checkpoint: { completed: { server: strange, zzz: strange } } } };
     const at = { namespace, name: 'rabbitmq' };
     await cloud.admin.mergePatch(cloud.typeOf('RabbitMQ'), at, { status }, { subresource: 'status' });
     await cloud.clock.advance(120_000);
@@ -84,7 +84,7 @@ describe('an image that is not allowed', () => {
 
   it('runs by no word of the record on a Secret that a person has adopted', async () => {
     const cloud = await testCloud();
-    const record = JSON.stringify({ settled: { server: strange, zzz: strange } });
+    const record = JSON.stringify({ completed: { server: strange, zzz: strange } });
     const secret: KubeObject = {
       apiVersion: 'v1',
       kind: 'Secret',

@@ -183,7 +183,9 @@ export const mariadb = defineKind(
     conditions: (scope) => [backedUp(scope)],
     status: (scope) => ({
       ...dataID(scope),
-      ...(scope.record.handled['acceptData'] === undefined ? {} : { acceptedData: scope.record.handled['acceptData'] }),
+      ...(scope.record.handledRequests['acceptData'] === undefined
+        ? {}
+        : { acceptedData: scope.record.handledRequests['acceptData'] }),
     }),
   },
 );

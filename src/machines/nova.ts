@@ -254,7 +254,9 @@ export const nova = defineKind(
     status: (scope) => ({
       ...computeStatus(scope),
       ...apiStatusOf(scope, endpoint(scope)),
-      ...(scope.record.answers['cell-setup'] === undefined ? {} : { cellUUID: scope.record.answers['cell-setup'] }),
+      ...(scope.record.jobOutputs['cell-setup'] === undefined
+        ? {}
+        : { cellUUID: scope.record.jobOutputs['cell-setup'] }),
     }),
   },
 );

@@ -375,7 +375,7 @@ export const openStackControlPlane = defineKind(
       );
       const { publicEndpoint } = (made(scope, keystone, 'keystone')?.['status'] ?? {}) as { publicEndpoint?: string };
       const services = wanted.map(({ part: one }) => standingOf(scope, one));
-      const open = wanted.find(({ part: one }) => scope.record.settled[one.id] !== 'Ready');
+      const open = wanted.find(({ part: one }) => scope.record.completed[one.id] !== 'Ready');
       return {
         phase: open?.phase ?? 'Ready',
         ...between(releaseOfAll(scope), services),

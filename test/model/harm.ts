@@ -159,8 +159,8 @@ export async function rewrite(site: Site, child: Child<unknown>, edit: (ledger: 
   const cr = crOf(site);
   const { machine } = storedStatus(cr) ?? {};
   const keeper = keeperOf(cluster, kind, cr);
-  const ledger = edit(readLedger(keeper?.metadata.annotations?.[Annotation.record], machine?.record));
-  const status = { ...(cr['status'] as object), machine: { ...machine, record: ledger } };
+  const ledger = edit(readLedger(keeper?.metadata.annotations?.[Annotation.record], machine?.checkpoint));
+  const status = { ...(cr['status'] as object), machine: { ...machine, checkpoint: ledger } };
   await cluster.client.replace(kind.type, { ...cr, status }, { subresource: 'status' });
   if (keeper !== undefined) {
     const annotations = { [Annotation.record]: ledgerText(ledger) };

@@ -82,7 +82,7 @@ export function at(child: Child<unknown>): string {
 
 /** As if the child had never been complete. */
 export function without(ledger: Ledger, child: Child<unknown>): Ledger {
-  return learn(ledger, { jobs: { [child.id]: undefined }, settled: { [child.id]: undefined } });
+  return learn(ledger, { jobs: { [child.id]: undefined }, completed: { [child.id]: undefined } });
 }
 
 /** As if its Job had run for something else. */

@@ -78,7 +78,7 @@ export function twiceIn(events: readonly StoreEvent[]): string[] {
 export function memoryOf(crs: readonly KubeObject[]): Record<string, Memory> {
   return Object.fromEntries(
     crs.map((cr) => {
-      const { since, history, record } = statusOf(cr).machine ?? {};
+      const { since, history, checkpoint: record } = statusOf(cr).machine ?? {};
       return [nameOf(cr), { uid: cr.metadata.uid, since, history, record }];
     }),
   );

@@ -27,7 +27,7 @@ export interface CrStatus {
   readonly conditions?: readonly { readonly type: string; readonly status: string }[];
   readonly waitingFor?: string;
   readonly cause?: { readonly reason: string };
-  readonly machine?: { readonly since: string; readonly history: readonly object[]; readonly record: object };
+  readonly machine?: { readonly since: string; readonly history: readonly object[]; readonly checkpoint: object };
 }
 
 export function statusOf(cr: KubeObject): CrStatus {

@@ -102,7 +102,10 @@ export function scenarios(
         await it.cloud();
         await it.create('Keystone', 'second-keystone', { spec: {} });
         await it.ready('Keystone', 'second-keystone');
-        const record = at(await it.need('Keystone', 'second-keystone'), 'status.machine.record.jobs.db-create.user');
+        const record = at(
+          await it.need('Keystone', 'second-keystone'),
+          'status.machine.checkpoint.jobs.db-create.user',
+        );
         expect(record).toBe('second_keystone__keystone');
       });
     });

@@ -105,7 +105,7 @@ const special: readonly Workload[] = [
       always: [
         ...jobRuns('cloud-placement-db-sync'),
         ...existence('Job/cloud-placement-db-sync'),
-        ...checkpointFields('Placement', 'cloud-placement', 'answers.db-sync', 'jobs.db-sync', 'release'),
+        ...checkpointFields('Placement', 'cloud-placement', 'jobOutputs.db-sync', 'jobs.db-sync', 'release'),
         ...fields('Placement/cloud-placement', 'status.conditions.DBSynced.message'),
       ],
     },

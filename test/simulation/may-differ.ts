@@ -39,7 +39,7 @@ export function fields(object: string, ...paths: readonly string[]): string[] {
 /** These fields of the checkpoint of a service, which is stored in its status and on its database password Secret. */
 export function checkpointFields(kind: string, name: string, ...paths: readonly string[]): string[] {
   return paths.flatMap((path) => [
-    ...fields(`${kind}/${name}`, `status.machine.record.${path}`),
+    ...fields(`${kind}/${name}`, `status.machine.checkpoint.${path}`),
     ...fields(`Secret/${name}-db-password`, `metadata.annotations.${Annotation.record}.${path}`),
   ]);
 }

@@ -36,8 +36,8 @@ const clusters: readonly Cluster[] = [
     // The southbound database scales independently, so its additional volumes may not have been recorded yet.
     mayGrowBeforeRollback: fields(
       'OVNNetwork/ovn',
-      'status.machine.record.volumes.sb-db-data-1',
-      'status.machine.record.volumes.sb-db-data-2',
+      'status.machine.checkpoint.volumes.sb-db-data-1',
+      'status.machine.checkpoint.volumes.sb-db-data-2',
     ),
     newer: 'quay.io/openstack.kolla/ovn-nb-db-server:2026.1-newer',
   }),

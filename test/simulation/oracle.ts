@@ -53,7 +53,7 @@ function textOf(api: SandboxApi, object: KubeObject, secrets: ReadonlyMap<string
   const record = annotations?.[Annotation.record];
   if (annotations !== undefined && record !== undefined) {
     // These travel with the next write that is worth one, so how old they are is up to the run.
-    const { settled: _5, digests: _6, owner: _7, ...rest } = JSON.parse(record) as Record<string, unknown>;
+    const { completed: _5, digests: _6, owner: _7, ...rest } = JSON.parse(record) as Record<string, unknown>;
     annotations[Annotation.record] = JSON.stringify(rest);
   }
   // A failure of the weather and its end are two more lines of history.

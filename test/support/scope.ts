@@ -70,11 +70,11 @@ export function scopeWith<Spec = object>(given: Partial<Given<Spec>> = {}): Scop
     },
     record,
     stored: given.stored === undefined ? undefined : { ...emptyLedger, ...given.stored },
-    ran: () => Object.values(given.stored?.settled ?? {}),
+    ran: () => Object.values(given.stored?.completed ?? {}),
     attempts: given.attempts ?? {},
     asked: (annotation) => {
       const value = annotations[Annotation[annotation]];
-      return value === undefined || record.handled[annotation] === value ? undefined : value;
+      return value === undefined || record.handledRequests[annotation] === value ? undefined : value;
     },
     reached: { kinds: [] },
     uses: () => true,

@@ -66,4 +66,4 @@ export function stored(child: Child<Spec>, spec: Spec = {}, status: object = {},
 }
 
 export const up = { observedGeneration: 2, replicas: 1, updatedReplicas: 1, readyReplicas: 1, availableReplicas: 1 };
-export const once = { record: { settled: { api: 'image:1' } } };
+export const once = { record: { completed: { api: 'image:1' } } };

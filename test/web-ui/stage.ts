@@ -242,7 +242,7 @@ export function crowd(count: number): OperatorView {
             lastTransitionTime: '2026-01-01T00:00:00Z',
           },
         ],
-        machine: { version: 1, state, since: '2026-01-01T00:00:00.000Z', record: {}, history: [] },
+        machine: { version: 1, state, since: '2026-01-01T00:00:00.000Z', checkpoint: {}, history: [] },
       },
     };
   });

@@ -27,13 +27,13 @@ const ledgers: fc.Arbitrary<Ledger> = fc.record(
     dataID: word,
     release: word,
     jobs: fc.dictionary(word, words, { maxKeys: 3 }),
-    settled: words,
+    completed: words,
     digests: words,
     volumes: words,
-    answers: words,
-    handled: words,
+    jobOutputs: words,
+    handledRequests: words,
   },
-  { requiredKeys: ['jobs', 'settled', 'digests', 'volumes', 'answers', 'handled'] },
+  { requiredKeys: ['jobs', 'completed', 'digests', 'volumes', 'jobOutputs', 'handledRequests'] },
 );
 
 const known: Ledger = {
@@ -41,11 +41,11 @@ const known: Ledger = {
   dataID: 'data-1',
   release: '2025.1',
   jobs: { 'db-sync': { image: 'keystone:1', database: 'data-1' } },
-  settled: { api: 'keystone:1' },
+  completed: { api: 'keystone:1' },
   digests: { 'db-password/password': digest('a') },
   volumes: { images: 'uid-2' },
-  answers: { 'cell-setup': 'cell-1' },
-  handled: { retry: '1' },
+  jobOutputs: { 'cell-setup': 'cell-1' },
+  handledRequests: { retry: '1' },
 };
 
 describe('learn', () => {
@@ -53,14 +53,14 @@ describe('learn', () => {
     const next = learn(
       known,
       { dataID: 'data-2', jobs: { 'db-sync': undefined, bootstrap: { url: 'u' } } },
-      { handled: { rotate: 'x=1' }, settled: { api: 'keystone:2' } },
+      { handledRequests: { rotate: 'x=1' }, completed: { api: 'keystone:2' } },
     );
     expect(next).toEqual({
       ...known,
       dataID: 'data-2',
       jobs: { bootstrap: { url: 'u' } },
-      settled: { api: 'keystone:2' },
-      handled: { retry: '1', rotate: 'x=1' },
+      completed: { api: 'keystone:2' },
+      handledRequests: { retry: '1', rotate: 'x=1' },
     });
   });
 
@@ -109,7 +109,7 @@ describe('readLedger', () => {
     { what: 'JSON that is no object', durable: '[1]', stored: null },
     {
       what: 'values of other types',
-      durable: '{"jobs":[],"dataID":7,"handled":"x"}',
+      durable: '{"jobs":[],"dataID":7,"handledRequests":"x"}',
       stored: { jobs: 3, digests: [1] },
     },
   ])('knows nothing where it finds $what', ({ durable, stored }) => {
@@ -122,16 +122,25 @@ describe('readLedger', () => {
   });
 
   it('believes the durable copy of what may never be forgotten', () => {
-    const stale = { ...known, dataID: 'data-0', jobs: { 'db-sync': { image: 'keystone:0' } }, handled: { retry: '0' } };
+    const stale = {
+      ...known,
+      dataID: 'data-0',
+      jobs: { 'db-sync': { image: 'keystone:0' } },
+      handledRequests: { retry: '0' },
+    };
     expect(readLedger(ledgerText(known), stale)).toMatchObject({
       dataID: 'data-1',
       jobs: known.jobs,
-      handled: { retry: '1' },
+      handledRequests: { retry: '1' },
     });
   });
 
   it('believes the status of owner, settled and digests, which are not worth a write of their own', () => {
-    const fresh = { owner: 'uid-2', settled: { api: 'keystone:2' }, digests: { 'db-password/password': digest('b') } };
+    const fresh = {
+      owner: 'uid-2',
+      completed: { api: 'keystone:2' },
+      digests: { 'db-password/password': digest('b') },
+    };
     expect(readLedger(ledgerText(known), { ...known, ...fresh })).toMatchObject(fresh);
   });
 
@@ -146,9 +155,9 @@ describe('isWorthKeeping', () => {
     { lesson: { jobs: { 'db-sync': undefined } }, worth: true },
     { lesson: { dataID: 'data-2' }, worth: true },
     { lesson: { release: '2025.2' }, worth: true },
-    { lesson: { handled: { rotate: 'x' } }, worth: true },
+    { lesson: { handledRequests: { rotate: 'x' } }, worth: true },
     { lesson: { owner: 'uid-2' }, worth: false },
-    { lesson: { settled: { api: 'keystone:2' } }, worth: false },
+    { lesson: { completed: { api: 'keystone:2' } }, worth: false },
     { lesson: { digests: { a: 'b' } }, worth: false },
     { lesson: {}, worth: false },
   ])('says $worth of $lesson', ({ lesson, worth }) => {

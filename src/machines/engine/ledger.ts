@@ -9,7 +9,7 @@ export interface Ledger {
   /** Child → the key its Job succeeded with. */
   readonly jobs: Readonly<Record<string, Key>>;
   /** Child → the image with which its workload was once complete. */
-  readonly settled: Readonly<Record<string, string>>;
+  readonly completed: Readonly<Record<string, string>>;
   /** `<secret>/<key>` → digest of what was generated. */
   readonly digests: Readonly<Record<string, string>>;
   /** Identity of the data: the UID of MariaDB's volume claim. */
@@ -18,15 +18,22 @@ export interface Ledger {
   /** Child → the UID of its volume claim. */
   readonly volumes: Readonly<Record<string, string>>;
   /** Child → what its Job said as it ended well, or which version of a server has written on which volume. */
-  readonly answers: Readonly<Record<string, string>>;
+  readonly jobOutputs: Readonly<Record<string, string>>;
   /** Annotation → the nonce that was acted on. */
-  readonly handled: Readonly<Record<string, string>>;
+  readonly handledRequests: Readonly<Record<string, string>>;
 }
 
 /** What a Job's run stands for: its terms by name. A term that changes means that it has to run again. */
 export type Key = Readonly<Record<string, string>>;
 
-export const emptyLedger: Ledger = { jobs: {}, settled: {}, digests: {}, volumes: {}, answers: {}, handled: {} };
+export const emptyLedger: Ledger = {
+  jobs: {},
+  completed: {},
+  digests: {},
+  volumes: {},
+  jobOutputs: {},
+  handledRequests: {},
+};
 
 /** Later knowledge wins, entry by entry; an entry `undefined` is taken out. */
 export function learn(ledger: Ledger, ...lessons: readonly Lesson[]): Ledger {
@@ -36,11 +43,11 @@ export function learn(ledger: Ledger, ...lessons: readonly Lesson[]): Ledger {
     if (lesson.dataID !== undefined) next.dataID = lesson.dataID;
     if (lesson.release !== undefined) next.release = lesson.release;
     next.jobs = merge(next.jobs, lesson.jobs);
-    next.settled = merge(next.settled, lesson.settled);
+    next.completed = merge(next.completed, lesson.completed);
     next.digests = merge(next.digests, lesson.digests);
     next.volumes = merge(next.volumes, lesson.volumes);
-    next.answers = merge(next.answers, lesson.answers);
-    next.handled = merge(next.handled, lesson.handled);
+    next.jobOutputs = merge(next.jobOutputs, lesson.jobOutputs);
+    next.handledRequests = merge(next.handledRequests, lesson.handledRequests);
   }
   return next;
 }
@@ -51,11 +58,11 @@ export interface Lesson {
   readonly dataID?: string | undefined;
   readonly release?: string | undefined;
   readonly jobs?: Readonly<Record<string, Key | undefined>>;
-  readonly settled?: Readonly<Record<string, string | undefined>>;
+  readonly completed?: Readonly<Record<string, string | undefined>>;
   readonly digests?: Readonly<Record<string, string | undefined>>;
   readonly volumes?: Readonly<Record<string, string | undefined>>;
-  readonly answers?: Readonly<Record<string, string | undefined>>;
-  readonly handled?: Readonly<Record<string, string | undefined>>;
+  readonly jobOutputs?: Readonly<Record<string, string | undefined>>;
+  readonly handledRequests?: Readonly<Record<string, string | undefined>>;
 }
 
 function merge<V>(
@@ -72,7 +79,7 @@ function merge<V>(
  * which release, on which volumes, so that nothing runs twice. Not which images ran: those go on though nobody allows them.
  */
 export function unprovenRecord(durable: string | undefined): string | undefined {
-  return durable === undefined ? undefined : ledgerText({ ...parseLedger(parseJson(durable)), settled: {} });
+  return durable === undefined ? undefined : ledgerText({ ...parseLedger(parseJson(durable)), completed: {} });
 }
 
 /**
@@ -86,7 +93,7 @@ export function readLedger(durable: string | undefined, stored: unknown): Ledger
   return learn(emptyLedger, fromStatus, {
     ...fromObject,
     owner: fromStatus.owner ?? fromObject.owner,
-    settled: { ...fromObject.settled, ...fromStatus.settled },
+    completed: { ...fromObject.completed, ...fromStatus.completed },
     digests: { ...fromObject.digests, ...fromStatus.digests },
   });
 }
@@ -147,7 +154,7 @@ export function isWorthKeeping(ledger: Ledger, durable: string | undefined): boo
 }
 
 function essential({ owner: _, ...ledger }: Ledger): Ledger {
-  return { ...ledger, settled: {}, digests: {} };
+  return { ...ledger, completed: {}, digests: {} };
 }
 
 /**
@@ -192,11 +199,11 @@ function parseLedger(value: unknown): Ledger {
     ...text(value, 'dataID'),
     ...text(value, 'release'),
     jobs,
-    settled: stringsOf(value['settled']),
+    completed: stringsOf(value['completed']),
     digests: stringsOf(value['digests']),
     volumes: stringsOf(value['volumes']),
-    answers: stringsOf(value['answers']),
-    handled: stringsOf(value['handled']),
+    jobOutputs: stringsOf(value['jobOutputs']),
+    handledRequests: stringsOf(value['handledRequests']),
   };
 }
 

@@ -162,7 +162,7 @@ export function scopeFor(kind: Kind, cr: Resource<unknown>, world: World, record
     namespaceTerminating: world.namespaceTerminating,
     asked: (name) => {
       const value = cr.metadata.annotations?.[Annotation[name]];
-      return value === undefined || record.handled[name] === value ? undefined : value;
+      return value === undefined || record.handledRequests[name] === value ? undefined : value;
     },
     reached: reachedBy(kind, world.kinds),
     resource: world.peer,
@@ -265,18 +265,18 @@ function rewritten(kind: Kind, scope: Scope<unknown>): Lesson | undefined {
     const found = lookup.get(child.type, { namespace, name }) as SecretView | undefined;
     return found?.rewritten === undefined ? [] : [`${child.id} ${found.rewritten}`];
   });
-  const noted = record.handled['rewritten']?.split(', ') ?? [];
+  const noted = record.handledRequests['rewritten']?.split(', ') ?? [];
   if (writes.every((write) => noted.includes(write))) return undefined;
   const isSame = record.owner === undefined || record.owner === cr.metadata.uid;
   const rewrites = { rewritten: writes.join(', ') };
   if (!isSame) {
     const again = Object.entries(record.jobs).map(([id, key]) => [id, outlive(key)] as const);
-    return { jobs: Object.fromEntries(again), handled: rewrites };
+    return { jobs: Object.fromEntries(again), handledRequests: rewrites };
   }
   const jobs = Object.entries(record.jobs).filter(([, key]) =>
     Object.keys(key).some((term) => term.endsWith('password')),
   );
-  const known = { answers: stored?.answers ?? {}, handled: { ...stored?.handled, ...rewrites } };
+  const known = { jobOutputs: stored?.jobOutputs ?? {}, handledRequests: { ...stored?.handledRequests, ...rewrites } };
   const isInStatus = ([id, key]: readonly [string, Key]): boolean => keyText(stored?.jobs[id] ?? key) === keyText(key);
   return jobs.every(isInStatus)
     ? known

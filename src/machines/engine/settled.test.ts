@@ -10,7 +10,14 @@ const strange = 'registry.example/keystone:1';
 
 const resource = (settled: Record<string, string>, proof?: string): KubeObject => ({
   ...scopeWith().cr,
-  status: { machine: { version: 1, state: 'Ready', record: { settled }, ...(proof === undefined ? {} : { proof }) } },
+  status: {
+    machine: {
+      version: 1,
+      state: 'Ready',
+      checkpoint: { completed: settled },
+      ...(proof === undefined ? {} : { signature: proof }),
+    },
+  },
 });
 const deployment = (image: string, uid: string): KubeObject =>
   live(Builtin.Deployment, 'a-api', {

@@ -10,7 +10,7 @@ import { GROUP } from './resource.ts';
 import type { Lookup, Scope, Settings } from './scope.ts';
 import { storedLedger, storedStatus } from './status/stored.ts';
 
-type Settled = Ledger['settled'];
+type Settled = Ledger['completed'];
 
 /** Proves that a status says of a resource what an operator wrote there: with which images its children were complete. */
 export function settledProof(prove: Digest, cr: KubeObject, settled: Settled): string {
@@ -29,9 +29,9 @@ export function settledIn(
   cr: KubeObject,
   { prove, lookup, settings }: { readonly prove: Digest; readonly lookup: Lookup; readonly settings: Settings },
 ): Settled {
-  const settled = storedLedger(cr)?.settled ?? {};
+  const settled = storedLedger(cr)?.completed ?? {};
   const entries = Object.entries(settled);
-  if (entries.length === 0 || storedStatus(cr)?.machine.proof === settledProof(prove, cr, settled)) return settled;
+  if (entries.length === 0 || storedStatus(cr)?.machine.signature === settledProof(prove, cr, settled)) return settled;
   const scope = { name: cr.metadata.name, namespace: cr.metadata.namespace, cr, lookup } as Scope<unknown>;
   const children = membersOf(kind.children, scope);
   const isBelieved = ([id, image]: readonly [string, string]): boolean => {

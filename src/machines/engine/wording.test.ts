@@ -51,7 +51,7 @@ describe('image that is not allowed', () => {
   const child = api as Child<unknown>;
   const spec = { image: 'registry.example/api:1' };
   const running = { spec, objects: [stored(api, spec)] };
-  const ranBefore = { ...running, stored: { settled: { api: spec.image } } };
+  const ranBefore = { ...running, stored: { completed: { api: spec.image } } };
   const tolerated = (workload: Child<unknown>) => toleratedIn({ ...keystone, children: [workload] }, scope(ranBefore));
 
   snapshotMessages({

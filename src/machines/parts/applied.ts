@@ -82,7 +82,7 @@ function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>)
       reason: 'Absent',
       message: `${by.kind}/${name} is not there yet`,
       by,
-      due: { verb: 'create', type: part.type, object: written, again: part.id in scope.record.settled, ...files },
+      due: { verb: 'create', type: part.type, object: written, again: part.id in scope.record.completed, ...files },
     };
   }
   if (live.metadata.deletionTimestamp !== undefined) {

@@ -46,9 +46,9 @@ export function resource<Spec>(part: ResourcePart<Spec>): Child<Spec> {
       const observed = wanted.look(scope);
       const key = releaseKey(part.id);
       if (part.spec(scope) === undefined)
-        return { ...observed, learned: { settled: { [part.id]: undefined }, answers: { [key]: undefined } } };
-      const answers = { [key]: currentRelease(scope, part) };
-      const found = { ...observed, learned: { ...observed.learned, answers } };
+        return { ...observed, learned: { completed: { [part.id]: undefined }, jobOutputs: { [key]: undefined } } };
+      const jobOutputs = { [key]: currentRelease(scope, part) };
+      const found = { ...observed, learned: { ...observed.learned, jobOutputs } };
       const held = found.is === 'ready' ? part.held?.(scope) : undefined;
       if (held === undefined) return found;
       return { ...found, is: 'progressing', reason: 'Waiting', message: held, rolling: true };
@@ -64,7 +64,7 @@ export function currentRelease<Spec>(
   { id, kind }: Pick<ResourcePart<Spec>, 'id' | 'kind'>,
 ): string | undefined {
   const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name: childName(scope, id) });
-  return live === undefined ? scope.record.answers[releaseKey(id)] : releaseSaid(live);
+  return live === undefined ? scope.record.jobOutputs[releaseKey(id)] : releaseSaid(live);
 }
 
 interface Scaled {
@@ -93,7 +93,7 @@ function judge<Spec>(scope: Scope<Spec>, { id }: ResourcePart<Spec>, live: KubeO
   const serves = availabilityOf(peer) === undefined;
   if (trouble === undefined) {
     const message = `${kind}/${metadata.name} is Ready`;
-    return { is: 'ready', settled: true, reason: 'Ready', message, serves, learned: { settled: { [id]: 'Ready' } } };
+    return { is: 'ready', settled: true, reason: 'Ready', message, serves, learned: { completed: { [id]: 'Ready' } } };
   }
   const { conditions = [], cause, outages = [] } = storedStatus(live) ?? {};
   const isStalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
@@ -101,7 +101,7 @@ function judge<Spec>(scope: Scope<Spec>, { id }: ResourcePart<Spec>, live: KubeO
   const isOut = outages.length > 0 && outages.at(-1)?.endTime === undefined;
   return {
     is: 'progressing',
-    settled: scope.record.settled[id] === 'Ready',
+    settled: scope.record.completed[id] === 'Ready',
     reason: 'NotReady',
     message: trouble.message,
     serves,

@@ -116,7 +116,7 @@ describe('data', () => {
       const child = neverOlder(workload, { image: () => 'mariadb:10.11' });
       return look(child, {
         objects: [claim()],
-        record: { answers: { 'server-started': '11.4', 'server-claims': 'new-uid' } },
+        record: { jobOutputs: { 'server-started': '11.4', 'server-claims': 'new-uid' } },
       }).message;
     },
   });

@@ -44,7 +44,7 @@ const written: Readonly<Record<string, object>> = {
 };
 const ofResources = {
   spec: { image: 'i', extraConfig: [{ file: 'f', section: 's', key: 'k', value: 'v' }], nova: { image: 'i' } },
-  status: { state: 's', conditions, machine: { record: { jobs: { j: { k: 'v' } }, settled: { a: 'i' } } } },
+  status: { state: 's', conditions, machine: { checkpoint: { jobs: { j: { k: 'v' } }, completed: { a: 'i' } } } },
 };
 const ofOthers = {
   spec: { storageClassName: 's', externalName: 'e', template: { spec: podSpec } },

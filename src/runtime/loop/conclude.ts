@@ -25,7 +25,7 @@ export async function conclude(run: Run, { cr, view: seen, decision }: Look): Pr
   const { clock, recorder, hands, pace } = context;
   if (isHitch(run)) return { result: 'again' };
   const view = run.unwritten === undefined ? seen : { ...seen, ledger: run.unwritten };
-  const prove = (settled: Ledger['settled']): string => settledProof(hands.digest, cr, settled);
+  const prove = (settled: Ledger['completed']): string => settledProof(hands.digest, cr, settled);
   const status = statusFor(kind, cr, view, decision, clock.now(), passed, failure, prove);
   const isNews = !isDeepStrictEqual(status, cr['status']);
   const outageDue = outageAt(kind, cr, view, decision, status, clock.now(), failure);

@@ -21,7 +21,7 @@ interface Given {
 }
 
 function status({ state = 'Ready', reason = 'JobFailed', needs, stalled = false, failures, outages }: Given): Status {
-  const machine = { version: 1, state, since: at, record: {} as never, history: [] };
+  const machine = { version: 1, state, since: at, checkpoint: {} as never, history: [] };
   const lastTransitionTime = at;
   return {
     conditions: [

@@ -28,7 +28,7 @@ describe('A status', () => {
 
   const settled = (children: object) => ({
     ...status('one'),
-    machine: { state: 'Deployed', record: { settled: children } },
+    machine: { state: 'Deployed', checkpoint: { completed: children } },
   });
 
   it.each([

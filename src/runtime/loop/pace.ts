@@ -47,7 +47,7 @@ export function isOnlyWording(before: unknown, after: unknown, mirrors: readonly
 }
 
 /** The proof is of what the next look finds out again. */
-const words: readonly string[] = ['message', 'reason', 'waitingFor', 'cause', 'proof'];
+const words: readonly string[] = ['message', 'reason', 'waitingFor', 'cause', 'signature'];
 
 /** As JSON has it, so that an absent field and one that is undefined are the same. */
 function withoutWords(status: unknown, mirrors: readonly string[], known: object): unknown {
@@ -59,5 +59,5 @@ function withoutWords(status: unknown, mirrors: readonly string[], known: object
 }
 
 function settledIn(status: unknown): Record<string, string> {
-  return (status as Partial<Status>).machine?.record?.settled ?? {};
+  return (status as Partial<Status>).machine?.checkpoint?.completed ?? {};
 }

@@ -117,7 +117,8 @@ export async function worldFor(
     kinds,
     now: clock.now(),
     digest: hands.digest,
-    ledger: memory?.ledger ?? readLedger(place.durable, { ...stored?.record, settled: settledIn(kind, cr, sight) }),
+    ledger:
+      memory?.ledger ?? readLedger(place.durable, { ...stored?.checkpoint, completed: settledIn(kind, cr, sight) }),
     stored: storedLedger(cr),
     ran: (object) => {
       const its = kinds.find(({ declaration }) => declaration.kind === object.kind);

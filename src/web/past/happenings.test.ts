@@ -16,7 +16,7 @@ function moved(name: string, ...passages: [at: string, from: string, to: string]
       status: {
         state,
         conditions: [],
-        machine: { version: 1, state, since: '2026-01-01T00:00:00.000Z', record: {}, history },
+        machine: { version: 1, state, since: '2026-01-01T00:00:00.000Z', checkpoint: {}, history },
       },
     },
   };

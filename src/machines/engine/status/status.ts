@@ -35,7 +35,7 @@ export function statusFor(
   now: number,
   passed: readonly Passage[],
   failure?: Failure,
-  prove?: (settled: Ledger['settled']) => string,
+  prove?: (settled: Ledger['completed']) => string,
 ): Status {
   const before = storedStatus(cr);
   const generation = cr.metadata.generation ?? 0;
@@ -69,10 +69,10 @@ export function statusFor(
       ...(view.wakeAt === undefined || Object.keys(view.attempts).length === 0
         ? {}
         : { retryAt: new Date(view.wakeAt).toISOString() }),
-      record: view.ledger,
-      ...(prove === undefined || Object.keys(view.ledger.settled).length === 0
+      checkpoint: view.ledger,
+      ...(prove === undefined || Object.keys(view.ledger.completed).length === 0
         ? {}
-        : { proof: prove(view.ledger.settled) }),
+        : { signature: prove(view.ledger.completed) }),
       history: [...(before?.machine.history ?? []), ...passed.filter((passage) => !isOfOutage(passage))].slice(
         -historyLength,
       ),

@@ -12,9 +12,9 @@ export interface MachineStatus extends Position {
   readonly retryAt?: string;
   /** Since when what answers others has done so without a break, by the objects' own times. */
   readonly servingSince?: string;
-  readonly record: Ledger;
+  readonly checkpoint: Ledger;
   /** That an operator wrote what the record says of images. */
-  readonly proof?: string;
+  readonly signature?: string;
   readonly history: readonly Passage[];
 }
 
@@ -53,7 +53,7 @@ export interface Cause {
 /** What the status alone remembers; undefined where there is none. */
 export function storedLedger(cr: KubeObject): Ledger | undefined {
   const stored = storedStatus(cr);
-  return stored === undefined ? undefined : readLedger(undefined, stored.machine.record);
+  return stored === undefined ? undefined : readLedger(undefined, stored.machine.checkpoint);
 }
 
 /** The status as it was stored; undefined when it is missing or not ours to read. */
@@ -71,7 +71,7 @@ export function storedStatus(cr: KubeObject): Status | undefined {
       version: machine.version,
       state: machine.state,
       since: typeof machine.since === 'string' ? machine.since : new Date(0).toISOString(),
-      record: machine.record as Ledger,
+      checkpoint: machine.checkpoint as Ledger,
       history: Array.isArray(machine.history) ? machine.history : [],
     },
   };

@@ -17,10 +17,10 @@ export const applicationCredential: Credential<Privileged> = {
   issuer: 'identity',
   at: (scope) => {
     const keystone = scope.peer('identity').name;
-    const { jobs, answers } = scope.record;
+    const { jobs, jobOutputs } = scope.record;
     // Again after each run of that Job: it may take a role from the user, and Keystone all of his credentials with it.
     const { password: login = '', ...entry } = jobs['endpoint-create'] ?? {};
-    if (hasUser(scope, keystone)) return { ...entry, login, data: answers['endpoint-create'] ?? '' };
+    if (hasUser(scope, keystone)) return { ...entry, login, data: jobOutputs['endpoint-create'] ?? '' };
     const by = { kind: 'Job', name: childName(scope, 'endpoint-create') };
     return { blocked: { reason: 'Waiting', message: `the application credential waits for Job/${by.name}`, by } };
   },

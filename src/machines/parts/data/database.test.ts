@@ -162,11 +162,11 @@ describe('acceptedData', () => {
       'db-sync': { database: 'd1', image: 'i' },
       'endpoint-create': { url: 'u' },
     },
-    settled: {},
+    completed: {},
     digests: {},
     volumes: {},
-    answers: {},
-    handled: { acceptedData: 'nothing' },
+    jobOutputs: {},
+    handledRequests: { acceptedData: 'nothing' },
     dataID: 'd1',
   };
   const after = (status: object, more: Partial<Ledger> = {}, objects: readonly KubeObject[] = []) => {
@@ -192,7 +192,7 @@ describe('acceptedData', () => {
       }),
     );
     const next = after({ dataID, acceptedData });
-    expect(next).toMatchObject({ dataID, release: '', handled: { acceptedData } });
+    expect(next).toMatchObject({ dataID, release: '', handledRequests: { acceptedData } });
     expect(next.jobs).toEqual(jobs);
     expect(acceptedData && after({ dataID, acceptedData }, next)).toEqual(next);
   });
@@ -212,8 +212,8 @@ describe('acceptedData', () => {
   });
 
   it('takes what was accepted before versions noted it for known', () => {
-    const next = after({ dataID: 'd1', acceptedData: 'd1=restored' }, { handled: {} });
-    expect(next).toEqual({ ...record, handled: { acceptedData: 'd1=restored' } });
+    const next = after({ dataID: 'd1', acceptedData: 'd1=restored' }, { handledRequests: {} });
+    expect(next).toEqual({ ...record, handledRequests: { acceptedData: 'd1=restored' } });
   });
 
   it('changes nothing of a resource that has no records yet', () => {
@@ -234,9 +234,9 @@ describe('the Job that makes the database', () => {
     const { metadata } = made.due.object;
     const job = { ...made.due.object, metadata: { ...metadata, uid: 'uid-of-job' }, status: complete };
     const found = databaseJob<Spec>().look(given({ ...saying({ dataID: 'd1' }), objects: [secret, job] }));
-    const answers = { 'db-create': 'uid-of-job' };
-    const handled = { acceptedData: 'nothing' };
-    expect(found.learned).toEqual({ dataID: 'd1', answers, handled, jobs: { 'db-create': key } });
+    const jobOutputs = { 'db-create': 'uid-of-job' };
+    const handledRequests = { acceptedData: 'nothing' };
+    expect(found.learned).toEqual({ dataID: 'd1', jobOutputs, handledRequests, jobs: { 'db-create': key } });
   });
 
   it('runs again when the password is another', () => {

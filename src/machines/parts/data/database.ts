@@ -120,12 +120,12 @@ export function databaseMade<Spec>(scope: Scope<Spec>): string | undefined {
  */
 export function acceptedData<Spec>(scope: Scope<Spec>): Lesson | undefined {
   const { dataID, acceptedData: accepted = 'nothing' } = reportedBy(scope);
-  const { dataID: old, handled, jobs } = scope.record;
+  const { dataID: old, handledRequests, jobs } = scope.record;
   const isAccepted = accepted.startsWith(`${dataID}=`);
   if (dataID === undefined || old === undefined || (old !== dataID && !isAccepted)) return undefined;
-  const known = old === dataID ? handled['acceptedData'] : 'other data';
+  const known = old === dataID ? handledRequests['acceptedData'] : 'other data';
   if (known === accepted) return undefined;
-  const noted = { handled: { acceptedData: accepted } };
+  const noted = { handledRequests: { acceptedData: accepted } };
   // The first observed value is only recorded: no Job has run on other data.
   if (known === undefined || !isAccepted) return noted;
   const isEmpty = /=empty(:|$)/.test(accepted);
@@ -197,7 +197,7 @@ export function databaseJob<Spec extends DatabaseSpec>(part: { readonly plain?: 
     program: (scope) => sqlProgram(scope, 'db-create', 'database.sql', exactGrants),
     learn: (scope) => ({
       dataID: identityOf(scope),
-      handled: { acceptedData: reportedBy(scope).acceptedData ?? 'nothing' },
+      handledRequests: { acceptedData: reportedBy(scope).acceptedData ?? 'nothing' },
       ...madeAnew(scope),
     }),
   });
@@ -208,13 +208,13 @@ export function databaseJob<Spec extends DatabaseSpec>(part: { readonly plain?: 
  * its user back to a copy.
  */
 export function contentOf<Spec>({ record }: Scope<Spec>): string | undefined {
-  return record.answers['db-create'] ?? record.dataID;
+  return record.jobOutputs['db-create'] ?? record.dataID;
 }
 
 function madeAnew<Spec>(scope: Scope<Spec>): Lesson {
   const before = scope.record.jobs['db-create'];
   if (before !== undefined && !isOutlived(before)) return {};
-  return { answers: { 'db-create': jobOf(scope, 'db-create')?.metadata.uid } };
+  return { jobOutputs: { 'db-create': jobOf(scope, 'db-create')?.metadata.uid } };
 }
 
 /** Job `-db-drop`, for `deletionPolicy: Delete`. Skipped where there is nothing to drop, or nobody to ask. */

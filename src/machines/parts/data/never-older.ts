@@ -33,7 +33,7 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, image: string): Find
 
   // `started`: versions that a Pod was seen to run. `applied`: versions that a Pod can have run unobserved.
   const keys = { started: `${child.id}-started`, applied: `${child.id}-applied`, claims: `${child.id}-claims` };
-  const read = (key: string): string[] => scope.record.answers[key]?.match(/\S+/g) ?? [];
+  const read = (key: string): string[] => scope.record.jobOutputs[key]?.match(/\S+/g) ?? [];
   const isSameData = claims.some(({ uid = '' }) => read(keys.claims).includes(uid));
   const recorded = (key: string): string[] => (isSameData ? read(key) : []);
   const running = pods.filter((pod) => hasStarted([pod])).flatMap((pod) => versionsIn(podImage(pod, live)));

@@ -30,14 +30,14 @@ describe('releaseFor', () => {
     {
       what: 'that of the schema',
       spec: { image: 'k@sha256:00' },
-      record: { release: '2025.2', settled: ran },
+      record: { release: '2025.2', completed: ran },
       is: '2025.2',
     },
-    { what: 'that of what ran', record: { settled: ran }, is: '2025.1' },
-    { what: 'that of what ran where the data is new', record: { release: '', settled: ran }, is: '2025.1' },
+    { what: 'that of what ran', record: { completed: ran }, is: '2025.1' },
+    { what: 'that of what ran where the data is new', record: { release: '', completed: ran }, is: '2025.1' },
     {
       what: 'the standard where an image of no release ran',
-      record: { settled: { api: 'k:latest' } },
+      record: { completed: { api: 'k:latest' } },
       is: standardRelease,
     },
   ])('is $what', ({ spec = {}, record = {}, is }) => {

@@ -111,7 +111,7 @@ export function versionInTag(image: string): string | undefined {
  */
 export function releaseFor<Spec extends Imaged>(scope: Scope<Spec>): string {
   const { cr, record } = scope;
-  return chosen(cr.spec) ?? releaseOn(record) ?? inAny(Object.values(record.settled)) ?? newRelease(scope);
+  return chosen(cr.spec) ?? releaseOn(record) ?? inAny(Object.values(record.completed)) ?? newRelease(scope);
 }
 
 /** The same of a resource that this one uses. */

@@ -18,9 +18,9 @@ it('a schema that has come to its release is not on its way there, whatever an o
       dataID: 'd',
       release: '2026.2',
       jobs: { 'db-sync': { image, database: 'd' } },
-      answers: { 'db-sync': '2026.2' },
+      jobOutputs: { 'db-sync': '2026.2' },
     },
   });
-  expect(job.look(scope)).toMatchObject({ is: 'ready', learned: { answers: { 'db-sync': undefined } } });
-  expect(job.look(scope).learned?.answers).toHaveProperty('db-sync');
+  expect(job.look(scope)).toMatchObject({ is: 'ready', learned: { jobOutputs: { 'db-sync': undefined } } });
+  expect(job.look(scope).learned?.jobOutputs).toHaveProperty('db-sync');
 });

@@ -58,7 +58,7 @@ export function schemaJob<Spec extends Imaged & DatabaseSpec>(part: Schema<Spec>
       const program = { name: id, image: part.image(scope), ...part.program(scope, phase) };
       return fromTheBeginning(databaseOf(scope, part.plain), program, isFirst ? [] : part.status(scope));
     },
-    learn: (scope): Lesson => ({ release: releaseFor(scope), answers: { [id]: undefined } }),
+    learn: (scope): Lesson => ({ release: releaseFor(scope), jobOutputs: { [id]: undefined } }),
   });
   return {
     ...child,
@@ -66,7 +66,7 @@ export function schemaJob<Spec extends Imaged & DatabaseSpec>(part: Schema<Spec>
       const found = newerSchema(scope, child, part) ?? withoutNote(scope, child.look(scope));
       if (found.due?.verb !== 'create' || !isUpgrade(scope)) return found;
       // From here on the schema may be of either release.
-      const noted = { ...found.due.noted, answers: { [id]: releaseFor(scope) } };
+      const noted = { ...found.due.noted, jobOutputs: { [id]: releaseFor(scope) } };
       return { ...found, due: { ...found.due, noted } };
     },
   };
@@ -74,8 +74,8 @@ export function schemaJob<Spec extends Imaged & DatabaseSpec>(part: Schema<Spec>
 
 /** It has run: that it was about to comes back with an older status, and would be taken for another upgrade. */
 function withoutNote<Spec>({ record }: Scope<Spec>, found: Finding): Finding {
-  if (found.is !== 'ready' || record.answers[id] === undefined) return found;
-  return { ...found, learned: { ...found.learned, answers: { ...found.learned?.answers, [id]: undefined } } };
+  if (found.is !== 'ready' || record.jobOutputs[id] === undefined) return found;
+  return { ...found, learned: { ...found.learned, jobOutputs: { ...found.learned?.jobOutputs, [id]: undefined } } };
 }
 
 const contractID = 'db-contract';
@@ -151,12 +151,12 @@ function newerSchema<Spec extends Imaged & DatabaseSpec>(
   child: Child<Spec>,
   part: Schema<Spec>,
 ): Finding | undefined {
-  const { jobs, answers } = scope.record;
+  const { jobs, jobOutputs } = scope.record;
   const last = jobs[id];
   const have = releaseOn(scope.record);
   if (last === undefined || have === undefined || isOutlived(last)) return undefined;
   const wanted = releaseFor(scope);
-  const newest = answers[id] ?? have;
+  const newest = jobOutputs[id] ?? have;
   // mutation-site: rollback-after-contract
   if (!reads(scope.kind, wanted, newest) || jobs[contractID]?.['release'] === newest) return undefined;
   if (trustedIdentity(scope) !== last['database']) return undefined;
@@ -169,7 +169,7 @@ function newerSchema<Spec extends Imaged & DatabaseSpec>(
     const pods = podsOf(scope, id);
     const course = courseOf(live, pods);
     if (course === 'done') {
-      const learned = { release: newest, answers: { [id]: undefined }, jobs: { [id]: ran } };
+      const learned = { release: newest, jobOutputs: { [id]: undefined }, jobs: { [id]: ran } };
       const message = `Job/${by.name} has brought the schema to release ${newest} in the meantime`;
       return { is: 'lost', settled: false, reason: 'Superseded', message, by, learned };
     }

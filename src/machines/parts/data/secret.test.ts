@@ -179,7 +179,7 @@ describe('rotation', () => {
     });
     for (const other of ['other=1', 'pwx=1', ''])
       expect(byHand.look(scope({ objects: [made()], ...asking(other) })).due).toBeUndefined();
-    const handled = { handled: { rotate: 'pw=1' } };
+    const handled = { handledRequests: { rotate: 'pw=1' } };
     expect(byHand.look(scope({ objects: [made()], ...asking('pw=1'), record: handled })).due).toBeUndefined();
   });
 
@@ -191,7 +191,7 @@ describe('rotation', () => {
     expect(look({})?.due).toMatchObject({ verb: 'rotate' });
     const found = look({ secretName: 'mine' });
     expect(found?.due?.verb).not.toBe('rotate');
-    expect(found).toMatchObject({ is: 'ready', learned: { handled: { rotate: 'db-password=1' } } });
+    expect(found).toMatchObject({ is: 'ready', learned: { handledRequests: { rotate: 'db-password=1' } } });
     expect(found?.notes).toMatchObject([
       { reason: 'UnknownRotation', message: mentioning('Secret/mine', 'spec.database.secretName') },
     ]);
@@ -201,7 +201,7 @@ describe('rotation', () => {
     const done = made({ annotations: { [Annotation.rotatedAt]: at(now), [Annotation.rotatedFor]: 'pw=1' } });
     const found = byHand.look(scope({ objects: [done], ...asking('pw=1') }));
     expect(found.due).toBeUndefined();
-    expect(found.learned).toMatchObject({ handled: { rotate: 'pw=1' } });
+    expect(found.learned).toMatchObject({ handledRequests: { rotate: 'pw=1' } });
   });
 
   it('teaches the digests of what is there also where the nonce is noted', () => {

@@ -171,7 +171,10 @@ function declinedRotation<Spec>(scope: Scope<Spec>, { rotate }: Generated<Spec>,
   const asked = scope.asked('rotate');
   if (asked === undefined || asked.split('=')[0] !== rotate?.as) return {};
   const message = `'${asked}' has no effect, because the current spec does not use Secret/${name}`;
-  return { learned: { handled: { rotate: asked } }, notes: [{ type: 'Warning', reason: 'UnknownRotation', message }] };
+  return {
+    learned: { handledRequests: { rotate: asked } },
+    notes: [{ type: 'Warning', reason: 'UnknownRotation', message }],
+  };
 }
 
 function hasKey(live: SecretView, key: string, generator: Generator | undefined): boolean {
@@ -248,7 +251,7 @@ function rotationDue<Spec>(
   const separateKey = rotate.separateKeys?.find((key) => key === target);
   const mine = (target === rotate.as || separateKey !== undefined) && !isSeveral(asked ?? '');
   if (mine && live.metadata.annotations?.[Annotation.rotatedFor] === asked)
-    return { learned: { handled: { rotate: asked } } };
+    return { learned: { handledRequests: { rotate: asked } } };
   const byHand = mine && asked !== undefined;
   const idle = byHand ? rotate.unless?.(scope.cr.spec) : undefined;
   if (idle !== undefined) {
@@ -257,7 +260,7 @@ function rotationDue<Spec>(
       reason: 'UnknownRotation',
       message: `'${asked}' changes nothing: ${idle}`,
     } as const;
-    return { learned: { handled: { rotate: asked } }, notes: [note] };
+    return { learned: { handledRequests: { rotate: asked } }, notes: [note] };
   }
   if (!byHand && !(scope.now >= next)) return Number.isFinite(next) ? { wakeAt: next } : undefined;
   const selected = byHand && separateKey !== undefined ? [separateKey] : rotate.keys;

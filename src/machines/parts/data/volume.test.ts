@@ -163,10 +163,10 @@ describe('a volume that is another one', () => {
     expect(found).toMatchObject({
       is: 'ready',
       settled: true,
-      learned: { dataID: 'u2', handled: { acceptData: said } },
+      learned: { dataID: 'u2', handledRequests: { acceptData: said } },
       notes: [{ reason: 'DataAccepted' }],
     });
-    const later = look({ record: { dataID: 'u2', handled: { acceptData: said } }, objects, annotations });
+    const later = look({ record: { dataID: 'u2', handledRequests: { acceptData: said } }, objects, annotations });
     expect(later).toMatchObject({ is: 'ready' });
     expect(later.notes).toBeUndefined();
   });
@@ -181,7 +181,10 @@ describe('a volume that is another one', () => {
   it('is told on also where this resource is new and only those that use it remember the old data', () => {
     const annotations = { [Annotation.acceptData]: 'u2=empty' };
     const found = look({ record: { dataID: 'u2' }, objects, annotations });
-    expect(found).toMatchObject({ is: 'ready', learned: { dataID: 'u2', handled: { acceptData: 'u2=empty' } } });
-    expect(look({ objects, annotations }).learned).toMatchObject({ handled: { acceptData: 'u2=empty' } });
+    expect(found).toMatchObject({
+      is: 'ready',
+      learned: { dataID: 'u2', handledRequests: { acceptData: 'u2=empty' } },
+    });
+    expect(look({ objects, annotations }).learned).toMatchObject({ handledRequests: { acceptData: 'u2=empty' } });
   });
 });

@@ -237,7 +237,7 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, part: VolumePart<Spe
     const message = `${at} is a new volume (${uid}): what was on the one before (${recorded}) is gone`;
     return {
       ...found,
-      learned: { volumes: { [part.id]: uid }, ...(isAccepted ? { handled: { acceptData: accepted } } : {}) },
+      learned: { volumes: { [part.id]: uid }, ...(isAccepted ? { handledRequests: { acceptData: accepted } } : {}) },
       ...(recorded === undefined || recorded === uid || isAccepted
         ? {}
         : { notes: [{ type: 'Warning', reason: 'VolumeReplaced', message }] }),
@@ -262,7 +262,7 @@ export function identified<Spec>(
   if (isAcceptedIn(accepted, uid)) {
     const message = `the data on ${at} (${uid}) was accepted: ${accepted?.split(/[=:]/)[1]}`;
     const note = { type: 'Warning', reason: 'DataAccepted', message } as const;
-    return { ...found, learned: { ...learned, handled: { acceptData: accepted } }, notes: [note] };
+    return { ...found, learned: { ...learned, handledRequests: { acceptData: accepted } }, notes: [note] };
   }
   if (recorded === undefined || recorded === uid) return { ...found, learned };
   const message =

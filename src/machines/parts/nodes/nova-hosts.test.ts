@@ -22,7 +22,7 @@ interface Given {
 
 /** A Nova whose Jobs end as they are told to, with its ledger, from look to look. */
 class Story {
-  ledger: Ledger = { ...emptyLedger, answers: { 'cell-setup': 'cell' } };
+  ledger: Ledger = { ...emptyLedger, jobOutputs: { 'cell-setup': 'cell' } };
   readonly #jobs = new Map<string, KubeObject>();
 
   look(id: string, given: Given): Finding {

@@ -52,7 +52,7 @@ export function hostJobs<Spec>(part: HostsPart<Spec>): readonly Child<Spec>[] {
 }
 
 function cellOf<Spec>(scope: Scope<Spec>): string {
-  return scope.record.answers['cell-setup'] ?? '';
+  return scope.record.jobOutputs['cell-setup'] ?? '';
 }
 
 /** What is on record of the computes. */
@@ -79,7 +79,7 @@ function known<Spec>(scope: Scope<Spec>): Known {
   const isOfRound = isOfCell && asking['cell'] === cell && asking['round'] === ran['round'];
   const asked = isOfRound ? namesIn(asking['hosts']) : [];
   const isSure = isOfRound && !isOvertaken(asking);
-  const left = isSure ? whyLeft(record.answers['forget-hosts']) : new Map<string, string>();
+  const left = isSure ? whyLeft(record.jobOutputs['forget-hosts']) : new Map<string, string>();
   return {
     mapped: isOfCell ? namesIn(ran['hosts']) : [],
     asked,
@@ -150,7 +150,7 @@ function forgetting<Spec>(part: HostsPart<Spec>, discover: Child<Spec>): Child<S
       const key = parseKey(found.key) ?? {};
       return { ...found, due: { ...found.due, noted: { jobs: { [task.id]: overtake(key) } } } };
     }
-    const said = found.learned?.answers?.[task.id] ?? scope.record.answers[task.id];
+    const said = found.learned?.jobOutputs?.[task.id] ?? scope.record.jobOutputs[task.id];
     return found.is === 'ready' ? { ...found, ...kept(scope, whyLeft(said)) } : found;
   };
   return { ...task, look: (scope) => ({ ...look(scope), beside: true }) };

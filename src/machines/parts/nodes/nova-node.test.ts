@@ -137,9 +137,9 @@ describe('a compute on a node', () => {
 });
 
 describe('the Job that maps computes', () => {
-  const answers = { answers: { 'cell-setup': 'cell' } };
+  const answers = { jobOutputs: { 'cell-setup': 'cell' } };
   /** As it is where every labelled node has its compute. */
-  const complete = { ...answers, settled: { 'compute-node': podOf({}).containers[0]?.image } };
+  const complete = { ...answers, completed: { 'compute-node': podOf({}).containers[0]?.image } };
   const set = (): KubeObject => {
     const { due } = look('compute-node', {});
     if (due?.verb !== 'create') throw new Error('not created');

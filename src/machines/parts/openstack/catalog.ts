@@ -59,7 +59,7 @@ export function catalogJob<Spec extends PublicSpec>(entry: CatalogEntry<Spec>): 
         password,
       };
     },
-    learn: (scope) => ({ answers: { 'endpoint-create': keystoneData(scope) } }),
+    learn: (scope) => ({ jobOutputs: { 'endpoint-create': keystoneData(scope) } }),
     program: (scope) => {
       const made = program(scope, 'create');
       const password = { at: '/etc/catalog/service-password', secret: childName(scope, 'service-password') };
@@ -76,12 +76,12 @@ function keystoneData<Spec>(scope: Scope<Spec>): string | undefined {
 export function otherCatalog<Spec>(scope: Scope<Spec>): Lesson | undefined {
   const now = keystoneData(scope);
   const key = scope.record.jobs['endpoint-create'];
-  const before = scope.record.answers['endpoint-create'];
+  const before = scope.record.jobOutputs['endpoint-create'];
   if (now === undefined || key === undefined || before === now) return undefined;
-  const answers = { 'endpoint-create': now };
+  const jobOutputs = { 'endpoint-create': now };
   // Keystone reported no data ID when the Job completed, so there is nothing to compare with.
-  if (before === undefined) return { answers };
-  return { answers, jobs: { 'endpoint-create': outlive(key, jobOf(scope, 'endpoint-create')?.metadata.uid) } };
+  if (before === undefined) return { jobOutputs };
+  return { jobOutputs, jobs: { 'endpoint-create': outlive(key, jobOf(scope, 'endpoint-create')?.metadata.uid) } };
 }
 
 function without<Spec>(scope: Scope<Spec>, id: string): Blocked {

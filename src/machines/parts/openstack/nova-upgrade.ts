@@ -24,7 +24,7 @@ const migrationsID = 'online-migrations';
 
 /** The release that all compute services are known to run. It differs from the desired release during an upgrade. */
 function computeRelease<Spec extends Imaged>(scope: Scope<Spec>): string {
-  return scope.record.answers[versionsID] ?? releaseFor(scope);
+  return scope.record.jobOutputs[versionsID] ?? releaseFor(scope);
 }
 
 function isUpgrading<Spec extends Imaged>(scope: Scope<Spec>): boolean {
@@ -51,7 +51,7 @@ export function upgradedAfter<Spec extends Imaged>(first: readonly Child<Spec>[]
 /** Blocks the next upgrade until the online data migrations of the current release have completed, as Nova requires. */
 export function unfinishedUpgrade<Spec extends Imaged>(scope: Scope<Spec>): Blocked | undefined {
   const [current, desired] = [releaseOn(scope.record), releaseFor(scope)];
-  const migrated = scope.record.answers[migrationsID];
+  const migrated = scope.record.jobOutputs[migrationsID];
   if (current === undefined || migrated === undefined || desired <= current || migrated >= current) return undefined;
   const message =
     `Nova/${scope.name} cannot upgrade to ${desired} because the online data migrations of ${current} have not ` +
@@ -91,7 +91,7 @@ export function computeVersionsJob<Spec extends Imaged>({ computes, container }:
           ? check.look(scope)
           : { is: 'ready', settled: true, reason: 'NotNeeded', message: 'no upgrade is in progress', by };
       if (found.is !== 'ready') return found;
-      return { ...found, learned: { ...found.learned, answers: { [versionsID]: releaseFor(scope) } } };
+      return { ...found, learned: { ...found.learned, jobOutputs: { [versionsID]: releaseFor(scope) } } };
     },
   };
 }
@@ -108,7 +108,7 @@ export function onlineMigrations<Spec extends Imaged & DatabaseSpec>(part: NovaU
       name: migrationsID,
       command: collectingSeldom([bin('nova-manage'), '--config-file', conf, 'db', 'online_data_migrations']),
     }),
-    learn: (scope) => ({ answers: { [migrationsID]: releaseFor(scope) } }),
+    learn: (scope) => ({ jobOutputs: { [migrationsID]: releaseFor(scope) } }),
   });
   const blocker = (scope: Scope<Spec>): Finding['by'] | undefined => {
     if (isUpgrading(scope)) return { kind: 'Job', name: childName(scope, versionsID) };

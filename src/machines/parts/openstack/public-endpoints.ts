@@ -69,9 +69,9 @@ function desiredChild(slot: Slot): Child<Cloud> {
           settled: true,
           reason: OPEN,
           message: `${at} is ready`,
-          learned: { settled: { [id]: OPEN } },
+          learned: { completed: { [id]: OPEN } },
         };
-      const settled = scope.record.settled[id] === OPEN;
+      const settled = scope.record.completed[id] === OPEN;
       return { ...problem, is: 'progressing', settled, message: `${at}: ${problem.message}` };
     },
   });
@@ -92,7 +92,7 @@ function obsoleteChild(slot: Slot): Child<Cloud> {
     ...child,
     foreign: () => [],
     look: (scope) => {
-      const learned = { settled: { [slot.id]: undefined } };
+      const learned = { completed: { [slot.id]: undefined } };
       if (!isOwned(scope, slot) || isReplaced(scope, slot.api)) return { ...removed.look(scope), learned };
       const by = { kind: child.type.kind, name: child.nameIn(scope) };
       const message = `${by.kind}/${by.name} is kept until the new endpoint is ready and the catalog is updated`;
@@ -107,7 +107,7 @@ function isReplaced(scope: Scope<Cloud>, api: PublicApi): boolean {
   if (desired.some((slot) => checkSlot(scope, slot) !== undefined)) return false;
   const resource = resourceOf(scope, api);
   // A resource that has been Ready is only absent while it is recreated.
-  if (resource === undefined) return scope.record.settled[api.of] === undefined;
+  if (resource === undefined) return scope.record.completed[api.of] === undefined;
   const url = publicUrlOf(scope, api);
   if (urlInSpec(resource, api) !== url) return false;
   // The console URL is part of the configuration of the compute Pods, not of the catalog.

@@ -71,14 +71,14 @@ describe('a Job that failed', () => {
     const asked = look({ objects: [failed(9)], annotations });
     expect(asked).toMatchObject({ due: { verb: 'delete', why: mentioning('now') } });
     // The request may be lost: the nonce is spent only when a Job carries it.
-    expect(asked.learned?.handled).toBeUndefined();
+    expect(asked.learned?.handledRequests).toBeUndefined();
     const carried = jobFor('new', ended('Failed', { reason: 'BackoffLimitExceeded' }), {
       [Annotation.attempt]: '9',
       [Annotation.retriedFor]: 'now',
     });
-    expect(look({ objects: [carried], annotations })).toMatchObject({ learned: { handled: { retry: 'now' } } });
+    expect(look({ objects: [carried], annotations })).toMatchObject({ learned: { handledRequests: { retry: 'now' } } });
     expect(look({ objects: [carried], annotations }).due).toBeUndefined();
-    const again = look({ objects: [failed(9)], annotations, record: { handled: { retry: 'now' } } });
+    const again = look({ objects: [failed(9)], annotations, record: { handledRequests: { retry: 'now' } } });
     expect(again.due).toBeUndefined();
   });
 

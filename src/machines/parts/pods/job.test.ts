@@ -128,7 +128,7 @@ describe('a Job that succeeded', () => {
     expect(look({ objects: [jobFor('new', ended('Complete')), said] })).toMatchObject({
       is: 'ready',
       settled: true,
-      learned: { jobs: { sync: key('new') }, release: '2025.1', answers: { sync: 'word' } },
+      learned: { jobs: { sync: key('new') }, release: '2025.1', jobOutputs: { sync: 'word' } },
     });
   });
 

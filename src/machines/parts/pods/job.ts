@@ -147,7 +147,7 @@ function answeredRetry<Spec>(scope: Scope<Spec>, child: Child<Spec>, finding: Fi
   const asked = scope.asked('retry');
   const live = jobOf(scope, child.id);
   if (asked === undefined || live?.metadata.annotations?.[Annotation.retriedFor] !== asked) return {};
-  return { learned: { ...finding.learned, handled: { retry: asked } } };
+  return { learned: { ...finding.learned, handledRequests: { retry: asked } } };
 }
 
 export function isBlocked(key: Key | Blocked): key is Blocked {
@@ -226,7 +226,7 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
   }
   if (complete !== undefined || (failed === undefined && isAnswered && hasSucceeded(live, pods))) {
     const taught = task.learn?.(scope) ?? {};
-    const answers = task.says === undefined ? {} : { answers: { [task.id]: said } };
+    const answers = task.says === undefined ? {} : { jobOutputs: { [task.id]: said } };
     return {
       ...succeeded(by),
       learned: { ...taught, ...answers, jobs: { ...taught.jobs, [task.id]: wanted } },

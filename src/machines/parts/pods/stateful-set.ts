@@ -111,7 +111,7 @@ export function membersIn<Spec>(scope: Scope<Spec>, part: Membered<Spec>): numbe
 /** Returns the observed and the desired state of the cluster that the StatefulSet `part` runs. */
 export function clusterIn<Spec>(scope: Scope<Spec>, part: Membered<Spec>): Cluster {
   const { id, suffix = id, leaving } = part;
-  const recorded = Number(scope.record.answers[sizeEntry(id)]);
+  const recorded = Number(scope.record.jobOutputs[sizeEntry(id)]);
   const claims = () => claimsOf(scope, childName(scope, suffix));
   return {
     live: liveSet(scope, part),

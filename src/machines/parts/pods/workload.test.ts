@@ -35,7 +35,7 @@ describe('a Deployment', () => {
     expect(found).toMatchObject({
       is: 'ready',
       settled: true,
-      learned: { settled: { api: 'image:1' } },
+      learned: { completed: { api: 'image:1' } },
       message: mentioning('Deployment/a-api'),
     });
     expect(numbersIn(found.message)).toEqual([1, 1]);
@@ -51,7 +51,7 @@ describe('a Deployment', () => {
     const objects = [stored(api, {}, status)];
     expect(api.look(scope({ objects }))).toMatchObject({ is: 'progressing', settled: false, reason: 'RollingOut' });
     expect(api.look(scope({ objects, ...once }))).toMatchObject({ is: 'progressing', settled: true, reason });
-    const other = { record: { settled: { api: 'image:0' } } };
+    const other = { record: { completed: { api: 'image:0' } } };
     expect(api.look(scope({ objects, ...other })).settled).toBe(false);
   });
 

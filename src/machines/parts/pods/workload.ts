@@ -166,7 +166,7 @@ function judge<Spec>(
   const image = part.image(scope);
   const at = `${live.kind}/${live.metadata.name}`;
   const runs = isSameImage(image, imageOf(live));
-  const known = scope.record.settled[part.id];
+  const known = scope.record.completed[part.id];
   const allPods = podsOf(scope, part.id);
   const rollout = rolloutOf(live, allPods, scope);
   const pods = rollout.pods ?? allPods;
@@ -190,7 +190,7 @@ function judge<Spec>(
       settled: true,
       reason: 'Available',
       message: `${at}: ${rollout.message}`,
-      learned: { settled: { [part.id]: image } },
+      learned: { completed: { [part.id]: image } },
     };
   }
   // What was given another image since is complete with that one no more, also when it is changed back.
@@ -198,7 +198,7 @@ function judge<Spec>(
   const settled = known === image && !isOther;
   const isLost = settled && !rollout.rolling && isAnyLost(pods, wantedReplicas(live));
   const more = {
-    ...(isOther ? { learned: { settled: { [part.id]: undefined } } } : {}),
+    ...(isOther ? { learned: { completed: { [part.id]: undefined } } } : {}),
     ...(rollout.rolling ? { rolling: true } : {}),
     ...(isLost ? { lost: true } : {}),
   };

@@ -139,7 +139,7 @@ function expiry({ of, at, time, nearFrom }: End, now: number): Told {
 
 export const certificateField = z
   .object({
-    authority: z.string().max(16_384).describe('Whom its clients have to trust, in PEM.'),
+    caBundle: z.string().max(16_384).describe('Whom its clients have to trust, in PEM.'),
     nextCABundle: z.string().max(16_384).optional().describe('Who signs it once that is in tls.caBundle, in PEM.'),
     notAfter: z.string().max(20).optional().describe('When it ends, or an authority above it.'),
   })
@@ -159,5 +159,5 @@ export function certificateStatus(scope: Scope<Secured>): CertificateStatus {
     certificate.names.filter((name) => name.endsWith(`.${scope.namespace}.svc`)),
   );
   const next = offer.fault === undefined && offer.authority !== authority ? { nextCABundle: offer.authority } : {};
-  return { certificate: { authority, ...next, ...(end === undefined ? {} : { notAfter: end.time }) } };
+  return { certificate: { caBundle: authority, ...next, ...(end === undefined ? {} : { notAfter: end.time }) } };
 }

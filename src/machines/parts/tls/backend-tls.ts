@@ -65,7 +65,7 @@ export function backendChildren(apis: readonly PublicApi[]): readonly Child<Clou
       const bundles = apis.flatMap((api) => {
         const live = liveOf(scope, api);
         const { caBundle, nextCABundle } = securedOf(live).tls ?? {};
-        return [certificateOf(live)?.authority, caBundle, nextCABundle];
+        return [certificateOf(live)?.caBundle, caBundle, nextCABundle];
       });
       return { object: { ...objectFor(scope, self, self.id), data: { 'ca.crt': bundleOf(...bundles) } } };
     },

@@ -81,7 +81,7 @@ function signerIn({ issuerRef: issuer, caSecretName: secret }: Signer): Signer |
  *     nextCABundle         new
  */
 function trustOf(apis: readonly KubeObject[], before: string | undefined) {
-  const signing = bundleOf(...apis.map((api) => certificateOf(api)?.authority));
+  const signing = bundleOf(...apis.map((api) => certificateOf(api)?.caBundle));
   const coming = bundleOf(...apis.map((api) => certificateOf(api)?.nextCABundle));
   const isTrusted = apis.every((api) => {
     const { caBundle, nextCABundle } = securedOf(api).tls ?? {};
