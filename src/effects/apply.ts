@@ -13,7 +13,11 @@ export async function apply(due: Extract<Due, { verb: 'apply' }>, hands: Hands):
   } catch (error) {
     // Another object of the same name makes the uid "invalid: field is immutable".
     if (isApiError(error, 'Invalid') && error.causes.some((cause) => cause.field === 'metadata.uid')) {
-      throw new ApiError('Conflict', `${object.kind}/${object.metadata.name} is another object now`, { cause: error });
+      throw new ApiError(
+        'Conflict',
+        `${object.kind}/${object.metadata.name} was replaced by another object with the same name`,
+        { cause: error },
+      );
     }
     throw error;
   }

@@ -103,8 +103,14 @@ export async function issueCertificate(
 
 function checkedKeyOf({ certificate, key }: Authority): KeyObject {
   const [ca, caKey] = [new X509Certificate(certificate), createPrivateKey(key)];
-  if (!ca.ca) throw new TerminalError('the issuer certificate is not a CA certificate (CA:TRUE)');
-  if (!ca.checkPrivateKey(caKey)) throw new TerminalError('the issuer key does not match the issuer certificate');
+  if (!ca.ca)
+    throw new TerminalError(
+      'The issuer certificate is not a CA certificate. Use a certificate that has the basic constraint CA:TRUE',
+    );
+  if (!ca.checkPrivateKey(caKey))
+    throw new TerminalError(
+      "The private key of the issuer does not match its certificate. Store a matching certificate and key in the issuer's Secret",
+    );
   return caKey;
 }
 
@@ -166,6 +172,6 @@ function algorithmOf({ asymmetricKeyType: type, asymmetricKeyDetails }: KeyObjec
   const curve = curves[namedCurve ?? ''];
   if (curve !== undefined) return { name: 'ECDSA', ...curve };
   throw new TerminalError(
-    `the CA key type ${namedCurve ?? type} is not supported; use RSA, Ed25519, or ECDSA with P-256, P-384 or P-521`,
+    `The CA key type ${namedCurve ?? type} is not supported. Use RSA, Ed25519, or ECDSA with P-256, P-384 or P-521`,
   );
 }

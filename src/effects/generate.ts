@@ -36,7 +36,8 @@ export async function othersOf(
       { namespace, name },
       { signal },
     );
-    if (metadata.resourceVersion !== resourceVersion) throw new ApiError('Conflict', `Secret/${name} has changed`);
+    if (metadata.resourceVersion !== resourceVersion)
+      throw new ApiError('Conflict', `Secret/${name} changed during reconciliation`);
     return [name, data] as const;
   });
   return Object.fromEntries(await Promise.all(read));

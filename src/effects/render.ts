@@ -45,11 +45,11 @@ async function secretValues(
     const data = (secret['data'] ?? {}) as Record<string, string>;
     for (const { key } of refs.filter((ref) => ref.secret === name)) {
       const value = data[key];
-      if (value === undefined) throw new TerminalError(`Secret/${name} has no key '${key}'; add it`);
+      if (value === undefined) throw new TerminalError(`Secret/${name} has no key '${key}'. Add the key to the Secret`);
       const seen = reads[`${name}/${key}`];
       if (seen !== undefined && seen !== hands.digest(value)) {
         hands.remember(Builtin.Secret, secret);
-        throw new ApiError('Conflict', `the key '${key}' of Secret/${name} has changed meanwhile`);
+        throw new ApiError('Conflict', `The key '${key}' of Secret/${name} changed during reconciliation`);
       }
       values.set(`${name}/${key}`, textOf(value, `Secret/${name}`, key));
     }
@@ -61,7 +61,9 @@ function textOf(base64: string, secret: string, key: string): string {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(Buffer.from(base64, 'base64'));
   } catch (error) {
-    throw new TerminalError(`the key '${key}' of ${secret} is not UTF-8 text; change it`, { cause: error });
+    throw new TerminalError(`The key '${key}' of ${secret} is not valid UTF-8. Store the value as UTF-8 text`, {
+      cause: error,
+    });
   }
 }
 
@@ -75,7 +77,7 @@ async function readSecret(
     return await client.get(Builtin.Secret, { namespace, name }, { signal });
   } catch (error) {
     if (isApiError(error, 'NotFound'))
-      throw new TerminalError(`Secret/${name} does not exist; create it`, { cause: error });
+      throw new TerminalError(`Secret/${name} does not exist. Create the Secret`, { cause: error });
     throw error;
   }
 }

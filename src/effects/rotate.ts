@@ -14,7 +14,7 @@ export async function rotate(due: Extract<Due, { verb: 'rotate' }>, hands: Hands
   const { client, remember, random, signal } = hands;
   const live: KubeObject = await client.get(Builtin.Secret, due.ref, { signal });
   if (live.metadata.uid !== due.uid) {
-    throw new ApiError('Conflict', `Secret/${due.ref.name} is another object now`);
+    throw new ApiError('Conflict', `Secret/${due.ref.name} was replaced by another object with the same name`);
   }
   // Timestamps are compared for equality only: the stored one may come from a clock that is ahead.
   if (live.metadata.annotations?.[Annotation.rotatedAt] !== due.previous) {

@@ -8,9 +8,10 @@ export function refusalOnLoopback(headers: {
 }): string | undefined {
   const { host = '', origin } = headers;
   const name = URL.canParse(`http://${host}`) ? new URL(`http://${host}`).hostname : '';
-  if (!names.has(name)) return `this server is called 127.0.0.1 or localhost, not '${host}'`;
+  if (!names.has(name))
+    return `The Host header '${host}' is not allowed. Connect to this server as 127.0.0.1 or localhost`;
   if (origin === undefined || origin === `http://${host}`) return undefined;
-  return `pages of ${origin} may ask nothing here`;
+  return `Cross-origin requests from ${origin} are not allowed`;
 }
 
 const names = new Set(['127.0.0.1', 'localhost', '[::1]']);

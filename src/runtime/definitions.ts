@@ -5,7 +5,7 @@ import { Builtin, resourceName } from '../kube/object.ts';
 import type { Kind } from '../machines/engine/kind.ts';
 
 /** How those that are missing come. */
-export const applyDefinitions = 'kubectl apply -k crds/';
+export const applyDefinitions = 'kubectl apply --server-side -k crds/';
 
 /** Names of CustomResourceDefinitions that are not there, or that are being deleted with all of their resources. */
 export interface Definitions {
@@ -34,11 +34,11 @@ async function standingOf(client: KubeClient, name: string): Promise<'missing' |
 export function tellOfDefinitions(log: Logger, { missing, ending }: Definitions): void {
   if (missing.length > 0)
     log.warn(
-      `the cluster does not know ${missing.join(', ')}: nothing is done until it does. In the folder of this version: ${applyDefinitions}`,
+      `Required CRDs are not installed: ${missing.join(', ')}. Reconciliation starts after you install them. In the source directory of this operator version, run: ${applyDefinitions}`,
     );
   if (ending.length > 0)
     log.error(
-      `CustomResourceDefinitions are being deleted, and every resource of theirs with them: ${ending.join(', ')}. ` +
-        `What has been made of those resources stays, and is taken back once they are applied again: ${applyDefinitions}, then your resources`,
+      `CRDs are being deleted, which also deletes all of their custom resources: ${ending.join(', ')}. ` +
+        `Workloads and data are kept. To re-adopt them, run ${applyDefinitions}, and then reapply your resources`,
     );
 }

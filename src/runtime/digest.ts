@@ -31,7 +31,9 @@ export async function loadDigest(
       const secret = await asked(() => client.get(Builtin.Secret, ref, { signal }));
       const key = Buffer.from(((secret['data'] ?? {}) as Record<string, string>)['key'] ?? '', 'base64');
       if (key.length < 32)
-        throw new Error(`Secret ${namespace}/${name} has no key of 32 bytes; delete it to have one made`);
+        throw new Error(
+          `Secret ${namespace}/${name} does not contain a key of at least 32 bytes. Restore it from a backup, or delete it to generate a new key`,
+        );
       return digestWith(key);
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
@@ -97,7 +99,7 @@ export async function keepDigestKey(options: {
     try {
       await client.create(Builtin.Secret, { ...secret, metadata }, { signal });
       tell(
-        `${at} was deleted: it is put back. By its key this operator knows what it has made; it belongs into a backup`,
+        `${at} was deleted, and the operator restored it. Include this Secret in your backups: the operator needs its key to recognize the objects that it created`,
       );
     } catch (error) {
       // Another replica was quicker, or the namespace goes and the operator with it.
@@ -111,7 +113,7 @@ export async function keepDigestKey(options: {
     }
     kept ??= live;
     if (!isDeepStrictEqual(live['data'], kept['data']))
-      tell(`${at} has another key now. It counts from the next start of the operator: start every replica anew`);
+      tell(`The key in ${at} has changed. Restart all operator replicas to use the new key`);
   });
   const fieldSelector = `metadata.name=${name}`;
   const reflector = new Reflector({ ...options, type: Builtin.Secret, fieldSelector, store });

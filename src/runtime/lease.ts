@@ -34,7 +34,9 @@ export class LeaderElector {
     this.#ref = { namespace: options.namespace, name: options.name };
     const { durationMs, renewDeadlineMs, retryMs } = this.#timing;
     if (durationMs <= renewDeadlineMs || renewDeadlineMs <= retryMs * (1 + JITTER)) {
-      throw new RangeError(`lease ${this.#name}: duration > renew deadline > retry × ${1 + JITTER} must hold`);
+      throw new RangeError(
+        `Lease ${this.#name}: the timing must satisfy duration > renew deadline > retry period × ${1 + JITTER}`,
+      );
     }
   }
 
@@ -84,7 +86,7 @@ export class LeaderElector {
       const tried = this.#acquireOrRenew(attempt.signal);
       const timeUp = sleep(this.#options.clock, limitMs, attempt.signal).then(() => {
         if (signal.aborted) return false;
-        throw new ApiError('Timeout', `lease ${this.#name}: no answer in time`);
+        throw new ApiError('Timeout', `Lease ${this.#name}: the request timed out`);
       });
       // Whichever comes second is of no interest.
       for (const either of [tried, timeUp]) either.catch(() => undefined);
@@ -181,7 +183,10 @@ export class LeaderElector {
     if (isNewer(known, version)) {
       this.#isUndone = true;
       this.#seen = { lease, changedAt: this.#now() };
-      this.#options.onWentBack?.(`the Lease ${this.#name} is at version ${version}, ${known} was known`, this.#ref);
+      this.#options.onWentBack?.(
+        `Lease ${this.#name} has resourceVersion ${version}, which is older than the previously observed ${known}`,
+        this.#ref,
+      );
       return;
     }
     if (version !== known) this.#isUndone = false;

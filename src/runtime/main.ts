@@ -86,16 +86,16 @@ export async function runInCluster(options: ClusterOptions): Promise<number> {
     name,
     identity: options.identity,
     onGained: () => {
-      log.info({ identity: options.identity }, 'this process leads');
+      log.info({ identity: options.identity }, 'Acquired the leader lease');
       gained();
     },
     onLost: () => {
-      log.error('the lead is lost: this process ends');
+      log.error('Lost the leader lease. Exiting');
       exitCode = 1;
       stopped.abort();
     },
     onWentBack: (why, ref) => operator.rewind.notice(why, { type: Builtin.Lease, ref }),
-    onError: (error) => log.warn(saidOf(error), 'the Lease could not be read or renewed'),
+    onError: (error) => log.warn(saidOf(error), 'Failed to read or renew the leader lease'),
   });
   const isLeader = (): boolean => !options.leaderElect || elector.isLeader();
   const operator: Operator = await createOperator({
@@ -121,7 +121,7 @@ export async function runInCluster(options: ClusterOptions): Promise<number> {
     namespace: ownNamespace,
     signal: stopped.signal,
     tell: (message) => log.warn(message),
-    onError: (error) => log.warn(saidOf(error), 'the key of the digests could not be watched or put back'),
+    onError: (error) => log.warn(saidOf(error), 'Failed to watch or restore the Secret that holds the digest key'),
   });
   metrics.watchQueue('operator', operator.queue);
   operator.caches.reflectors.forEach((reflector) => metrics.watchReflector(reflector));
@@ -158,7 +158,7 @@ export async function runInCluster(options: ClusterOptions): Promise<number> {
       loop: eventLoopTurns(loop),
       watches: watchesAreAlive(reflectors),
       lease: leaseIsSane(elector),
-      history: nothingIsUndone(operator),
+      'etcd-restore': nothingIsUndone(operator),
     },
     readiness: { caches: cachesAreSynced(reflectors) },
     ...(at === undefined ? { mount } : {}),
@@ -171,14 +171,14 @@ export async function runInCluster(options: ClusterOptions): Promise<number> {
           return giveUp(error);
         });
   log.info(
-    { server: access.server, http: http.url, pages: pages?.url, namespace: options.namespace ?? 'all' },
-    'the operator is up',
+    { server: access.server, http: http.url, web: pages?.url, namespace: options.namespace ?? 'all' },
+    'Started the operator',
   );
   options.onUp?.(http.url);
   options.signal?.addEventListener('abort', () => stopped.abort(), { once: true });
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     process.once(signal, () => {
-      log.info(`${signal}: ending what is begun, then this process`);
+      log.info(`Received ${signal}. Shutting down after the running reconciles finish`);
       stopped.abort();
     });
   }
@@ -201,7 +201,7 @@ export async function runInCluster(options: ClusterOptions): Promise<number> {
   await pages?.close();
   await http.close();
   await client.close();
-  log.info('ended');
+  log.info('Stopped the operator');
   return exitCode;
 }
 

@@ -84,17 +84,17 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
   const working = new AbortController();
   const digest = await loadDigest(client, options.ownNamespace, random, watching.signal, {
     clock,
-    onRetry: (error) => log.warn(saidOf(error), 'the API server does not answer as it should; it is asked again'),
+    onRetry: (error) => log.warn(saidOf(error), 'A request to the Kubernetes API server failed. Retrying'),
   });
   const onError = (error: unknown): void => {
     // An Event about what goes with its namespace: nobody could read it.
     if (watching.signal.aborted || isNamespaceEnding(error)) return;
-    log.warn(saidOf(error), 'a watch or an Event failed; it goes on by itself');
+    log.warn(saidOf(error), 'Failed to watch objects or to record an Event. Continuing');
   };
   const tell =
     options.onPassage ??
     ((cr: KubeObject, { from, to, why }: Passage): void =>
-      log.info({ ...fieldsOf(cr), from, to, why }, `${nameOf(cr)}: ${from} → ${to} because ${why}`));
+      log.info({ ...fieldsOf(cr), from, to, cause: why }, `${nameOf(cr)}: ${from} → ${to}: ${why}`));
   const rewind = new Rewind({
     client,
     clock,
@@ -145,7 +145,7 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
       onEnding: (name) => {
         log.info(
           { namespace: name, reason: 'NamespaceTerminating' },
-          `Namespace/${name} is being deleted: nothing new is begun in it`,
+          `Namespace/${name} is being deleted. The operator creates no more objects in it`,
         );
         for (const { declaration, type } of kinds)
           for (const cr of caches.inNamespace(type, name)) queue.add(keyFor(declaration.kind, cr));
@@ -170,7 +170,8 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     context,
     onOutcome: (kind, key, outcome, ms) => {
       hooks.outcome?.(kind.declaration.kind, outcome, ms);
-      if (outcome.result === 'failed' && !working.signal.aborted) log.warn(saidOf(outcome.error), `${key} failed`);
+      if (outcome.result === 'failed' && !working.signal.aborted)
+        log.warn(saidOf(outcome.error), `Failed to reconcile ${key}`);
     },
   });
   const goRounds = async (): Promise<void> => {

@@ -11,8 +11,8 @@ export async function tellOfSvcNamespace(client: KubeClient, log: Logger): Promi
   const found = await client.get(Builtin.Namespace, { name: 'svc' }).catch(() => undefined);
   if (found === undefined) return;
   log.warn(
-    'there is a namespace called svc: whoever may make Services and Pods in it can be sent the passwords of every cloud, ' +
-      'for names such as mariadb.a.svc lead there first. Move what is in it elsewhere and delete it, or see that nobody ' +
-      'else has rights there: kubectl get all,rolebindings -n svc',
+    'A namespace named svc exists. DNS names such as mariadb.a.svc resolve to that namespace first, so any user who can ' +
+      'create Services and Pods in it can intercept the passwords of every control plane. Delete the namespace, or restrict ' +
+      'access to it. To inspect it, run: kubectl get all,rolebindings -n svc',
   );
 }

@@ -10,13 +10,17 @@ const forms: readonly (readonly [name: keyof typeof Annotation, form: RegExp, wr
   [
     'acceptData',
     /^[^=:]{1,64}=(restored|empty)(:\S{1,32})?$/,
-    'the uid that the status names, then =restored or =empty',
+    '<uid>=restored or <uid>=empty, with the UID from the status message',
   ],
-  ['discardClusterData', /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/, 'the cluster UUID that the member reports'],
+  [
+    'discardClusterData',
+    /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/,
+    'the Galera cluster UUID that the member reports',
+  ],
   [
     'adopt',
     /^[A-Za-z]+\/[^/=,]+=[^/=,]+(,[A-Za-z]+\/[^/=,]+=[^/=,]+)*$/,
-    'Kind/name=<its uid>, as kubectl openstack adopt does',
+    '<Kind>/<name>=<uid>, or run kubectl openstack adopt',
   ],
 ];
 
@@ -32,13 +36,13 @@ export function misread(kind: Pick<Kind, 'children' | 'type'>, { metadata }: Kub
   const rotation = unknownRotation(kind, annotations[Annotation.rotate]);
   if (rotation !== undefined) return [{ type: 'Warning', reason: 'UnknownRotation', message: rotation }];
   if (annotations[Annotation.retry] !== undefined && children.every(({ verb }) => verb !== 'run')) {
-    const message = `the annotation ${Annotation.retry} does nothing on a ${type.kind}, which has no Jobs: write it on the service that failed`;
+    const message = `The annotation ${Annotation.retry} is ignored because ${type.kind} resources have no Jobs. Annotate the service resource whose Job failed`;
     return [{ type: 'Warning', reason: 'InvalidAnnotation', message }];
   }
   return forms.flatMap(([name, form, write]): Note[] => {
     const value = annotations[Annotation[name]]?.slice(0, 1024);
     if (value === undefined || form.test(value)) return [];
-    const message = `the annotation ${Annotation[name]} says '${value.slice(0, 60)}', which does nothing: write ${write}`;
+    const message = `The annotation ${Annotation[name]} is ignored because its value '${value.slice(0, 60)}' is invalid. Set it to ${write}`;
     return [{ type: 'Warning', reason: 'InvalidAnnotation', message }];
   });
 }
@@ -48,10 +52,12 @@ function unknownRotation(kind: Pick<Kind, 'children' | 'type'>, asked: string | 
   if (asked === undefined) return undefined;
   const known = rotatesOf(kind);
   if (known.includes(asked.split('=')[0] ?? '') && !isSeveral(asked)) return undefined;
-  const what = isSeveral(asked) ? `'${asked}' asks for several at once` : `nothing is called '${asked}'`;
+  const what = isSeveral(asked)
+    ? `'${asked}' requests more than one rotation`
+    : `'${asked}' does not name a credential of this resource`;
   const can =
     known.length === 0
-      ? `a ${kind.type.kind} has nothing to rotate itself: write it on the resource that has the password`
-      : `write one of ${known.map((name) => `${name}=<anything new>`).join(', ')}`;
-  return `the annotation ${Annotation.rotate} does nothing, for ${what}: ${can}`;
+      ? `${kind.type.kind} resources have no credentials to rotate. Annotate the resource that owns the password`
+      : `Set it to one of ${known.map((name) => `${name}=<new value>`).join(', ')}`;
+  return `The annotation ${Annotation.rotate} is ignored because ${what}. ${can}`;
 }

@@ -36,7 +36,7 @@ export function deletionOf(kind: Kind, scope: Scope<unknown>, world: World): Del
   const policy = (scope.cr.spec as { deletionPolicy?: string }).deletionPolicy;
   const resources = lastStep(kind, live);
   if (policy !== 'Delete') {
-    const kept = fact('done', 'deletionPolicy is Retain');
+    const kept = fact('done', 'Data is kept because deletionPolicy is Retain');
     return {
       facts: { Unreferenced: unreferenced, Stopped: gone(resources, 'stopped'), CleanedUp: kept, Removed: kept },
       dues: { Stopped: resources.flatMap(removal) },
@@ -53,7 +53,7 @@ export function deletionOf(kind: Kind, scope: Scope<unknown>, world: World): Del
     facts: {
       Unreferenced: unreferenced,
       Stopped: gone(running, 'stopped'),
-      CleanedUp: cleaning.length === 0 ? fact('done', 'nothing to clean up') : cleaned,
+      CleanedUp: cleaning.length === 0 ? fact('done', 'This resource needs no cleanup Jobs') : cleaned,
       Removed: gone(data, 'removed'),
     },
     dues: {
@@ -68,13 +68,13 @@ export function deletionOf(kind: Kind, scope: Scope<unknown>, world: World): Del
 }
 
 function unreferencedFact(scope: Scope<unknown>, referrer: Referrer | undefined): StepFact {
-  if (referrer === undefined) return fact('done', 'nothing refers to it');
+  if (referrer === undefined) return fact('done', 'No other resource refers to this resource');
   const { isTerminating, ...by } = referrer;
   const [self, other] = [`${scope.kind}/${scope.name}`, `${by.kind}/${by.name}`];
   const blocked = { is: 'blocked', healthy: false, reason: 'StillReferenced', by } as const;
-  if (isTerminating) return { ...blocked, message: `the deletion of ${self} waits until ${other} is deleted` };
+  if (isTerminating) return { ...blocked, message: `The deletion of ${self} is waiting until ${other} is deleted` };
   const message =
-    `the deletion of ${self} is blocked because ${other} refers to it; delete ${other} or change its reference. ` +
+    `The deletion of ${self} is blocked because ${other} refers to it. Delete ${other} or change its reference. ` +
     `To keep ${self} instead, run kubectl delete --cascade=orphan on it and then apply it again`;
   return { ...blocked, message, stalled: true };
 }
@@ -87,7 +87,7 @@ function recreating(kind: Kind, scope: Scope<unknown>): Deletion {
   // In a foreground deletion, the garbage collector is already deleting the objects.
   const isForeground = cr.metadata.finalizers?.includes('foregroundDeletion') === true;
   const owned = isForeground ? [] : madeBy(kind, scope).filter(({ object }) => controllerOf(object) !== undefined);
-  const message = `${because} and keeps its data; to remove the resource, change or delete the control plane`;
+  const message = `${because} and keeps its data. To remove the resource permanently, change or delete the control plane`;
   return {
     facts: leaving(owned.length === 0 ? fact('done', because) : fact('working', because), because),
     dues: { Stopped: owned.map(({ type, object }) => transferToParent(cr, type, object)) },
@@ -113,8 +113,8 @@ function isOrphaned(kind: Kind, scope: Scope<unknown>): boolean {
 }
 
 function orphaning(scope: Scope<unknown>): Deletion {
-  const because = 'it is deleted with --cascade=orphan';
-  const message = `${because}: nothing of it is stopped or deleted; a ${scope.kind} of this name takes it back`;
+  const because = `${scope.kind}/${scope.name} is being deleted with --cascade=orphan`;
+  const message = `${because}. Its workloads keep running and its data is kept. A new ${scope.kind} with the same name re-adopts them`;
   const note: Note = { type: 'Normal', reason: 'Orphaned', message };
   return { facts: leaving(fact('done', because), because), dues: {}, findings: [], notes: [note] };
 }
@@ -135,12 +135,12 @@ function undefining(kind: Kind, scope: Scope<unknown>, live: (child: Child<unkno
           is: 'working',
           healthy: false,
           reason: 'CRDDeleted',
-          message: `${first.object.kind}/${first.object.metadata.name} is to stay, and still has an owner that goes`,
+          message: `Removing the owner reference from ${first.object.kind}/${first.object.metadata.name} so that it is not garbage collected`,
           by: { kind: first.object.kind, name: first.object.metadata.name },
         };
   const message =
-    `${because}, and with it every ${scope.kind}: nothing of this one is stopped or deleted; ` +
-    `apply the definition and the resource again to have it managed`;
+    `${because}, which deletes every ${scope.kind} resource. The workloads and data of this resource are kept. ` +
+    'To manage them again, reapply the CRD and then the resource';
   return {
     facts: leaving(stopped, because),
     dues: { Stopped: made.map((one) => released(one, because)) },
@@ -154,7 +154,13 @@ function released({ type, object }: Own, why: string): Due {
   const { uid, resourceVersion, ownerReferences = [] } = object.metadata;
   const others = ownerReferences.filter(({ controller }) => controller !== true);
   const patch = { metadata: { uid, resourceVersion, ownerReferences: others } };
-  return { verb: 'patch', type, ref: refOf(object), patch, why: `${why}, and it is to stay` };
+  return {
+    verb: 'patch',
+    type,
+    ref: refOf(object),
+    patch,
+    why: `owner reference removed to keep the object, because ${why}`,
+  };
 }
 
 /** What is there of what a resource made and can make again. */
@@ -230,11 +236,11 @@ function hasStalledDeletion({ type, object }: Own): boolean {
 function gone(remaining: readonly Own[], verb: string): StepFact {
   const stalled = remaining.find(hasStalledDeletion);
   const first = stalled ?? remaining[0];
-  if (first === undefined) return fact('done', `all is ${verb}`);
+  if (first === undefined) return fact('done', `All affected objects have been ${verb}`);
   const by = { kind: first.object.kind, name: first.object.metadata.name };
   const waitsFor = (first.object['status'] as { waitingFor?: unknown } | undefined)?.waitingFor;
   const why = first.type.group === GROUP && typeof waitsFor === 'string' ? `: ${waitsFor}` : '';
-  const message = `${by.kind}/${by.name} is still there${why}`;
+  const message = `Waiting for ${by.kind}/${by.name} to be deleted${why}`;
   return { is: 'working', healthy: false, reason: 'Terminating', message, by, ...(stalled && { stalled: true }) };
 }
 
@@ -242,7 +248,7 @@ function removal({ type, object, policy }: Own): Due[] {
   // It may have been written while nothing was passed on, or after the deletion had begun.
   if (policy !== undefined && (object['spec'] as { deletionPolicy?: string }).deletionPolicy !== policy) {
     const patch = { metadata: { uid: object.metadata.uid }, spec: { deletionPolicy: policy } };
-    const why = `what it belongs to is being deleted with deletionPolicy ${policy}`;
+    const why = `deletionPolicy set to ${policy} to match the parent resource, which is being deleted`;
     return [{ verb: 'patch', type, ref: refOf(object), patch, why }];
   }
   if (object.metadata.deletionTimestamp !== undefined) return [];
@@ -255,7 +261,9 @@ function removal({ type, object, policy }: Own): Due[] {
       uid: object.metadata.uid ?? '',
       // A resource that is deleted in the foreground loses the Jobs that clean up after it.
       propagation: isResource ? 'Background' : 'Foreground',
-      why: isResource ? 'what it belongs to is being deleted' : 'deletionPolicy is Delete',
+      why: isResource
+        ? 'deleted because its parent resource is being deleted'
+        : 'deleted because its owner is being deleted with deletionPolicy Delete',
     },
   ];
 }

@@ -20,8 +20,8 @@ export function lookAt(kind: Kind, scope: Scope<unknown>, child: Child<unknown>)
   const live = scope.lookup.get(child.type, { namespace: scope.namespace, name });
   const at = `${child.type.kind}/${name}`;
   const message =
-    `${at} ${live === undefined ? 'is not run' : 'is left as it is'}: its image ${image} is ${notAllowed(scope.settings)}; ` +
-    `set ${chosenBy(kind, scope, image)} to one that is, or have it added there`;
+    `${at} ${live === undefined ? 'cannot be created' : 'cannot be updated'}: its image ${image} is ${notAllowed(scope.settings)}. ` +
+    `Set ${chosenBy(kind, scope, image)} to an allowed image, or add the image to --allowed-images`;
   const by = { kind: child.type.kind, name };
   return { ...rest, is: 'blocked', reason: 'ImageNotAllowed', message, by, stalled: true };
 }
@@ -33,10 +33,10 @@ export function toleratedIn(kind: Kind, scope: Scope<unknown>): string | undefin
     const live = scope.lookup.get(child.type, { namespace: scope.namespace, name: child.nameIn(scope) });
     const image = imagesOf(live).find((each) => !isAllowed(each, scope.settings) && hasRun(kind, scope, each));
     if (image === undefined) continue;
-    const what = `${child.type.kind}/${child.nameIn(scope)} has the image ${image}, which is ${notAllowed(scope.settings)}`;
+    const what = `${child.type.kind}/${child.nameIn(scope)} uses the image ${image}, which is ${notAllowed(scope.settings)}`;
     return child.isPrivileged === true
-      ? `${what}; it has root on nodes, so it is left as it is and neither changed nor made again`
-      : `${what}; it stays because it ran before, and once another has taken its place there is no way back to it`;
+      ? `${what}. Its Pods keep running, but the operator does not update or recreate this privileged workload`
+      : `${what}. The image stays in use because it was already deployed. After you change the image, you cannot switch back to it`;
   }
   return undefined;
 }
@@ -45,7 +45,7 @@ const workloads: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
 
 function notAllowed({ imagePrefix, allowedImages }: Settings): string {
   const list = [...new Set([imagePrefix, ...allowedImages])].join(', ');
-  return `none of those that the operator was installed to run (--allowed-images: ${list})`;
+  return `not in the operator's list of allowed images (--allowed-images: ${list})`;
 }
 
 /** Whether this resource, or one that it uses and whose image its Jobs run by, was once complete with the image. */
@@ -84,8 +84,8 @@ export function mirrorHint(
   const rest = image.slice(settings.imagePrefix.length);
   const at = image.startsWith(`${settings.imagePrefix}/`) ? other.indexOf(rest) : -1;
   return at > 0
-    ? `; to have all images from there, install the operator with --image-prefix ${other.slice(0, at)}`
-    : `; to have it from there, set spec.image to ${other}`;
+    ? `. To pull all images from that registry, start the operator with --image-prefix ${other.slice(0, at)}`
+    : `. To use the rewritten image, set spec.image to ${other}`;
 }
 
 /** The images of the Pods that an object makes. */

@@ -138,17 +138,17 @@ export function defineKind<S extends z.ZodObject, const Uses extends string = ne
   const children = Object.values<Step<z.output<S>, Uses>>(plan.steps).flatMap((step) => step.apply);
   const ids = children.map((child) => child.id);
   const twice = ids.find((id, index) => ids.indexOf(id) !== index);
-  if (twice !== undefined) throw new Error(`${declaration.kind}: two children have the id '${twice}'`);
+  if (twice !== undefined) throw new Error(`${declaration.kind} declares two children with the ID '${twice}'`);
   if (plan.recordOn !== undefined && !ids.includes(plan.recordOn)) {
-    throw new Error(`${declaration.kind}: recordOn names '${plan.recordOn}', which is no child`);
+    throw new Error(`${declaration.kind}: recordOn must be the ID of a child, but is '${plan.recordOn}'`);
   }
   if (plan.scales !== undefined && !ids.includes(plan.scales)) {
-    throw new Error(`${declaration.kind}: scales names '${plan.scales}', which is no child`);
+    throw new Error(`${declaration.kind}: scales must be the ID of a child, but is '${plan.scales}'`);
   }
   const names = Object.keys(plan.steps);
   for (const [name, { when }] of Object.entries<Step<z.output<S>, Uses>>(plan.steps)) {
     const isEarlier = typeof when !== 'object' || names.slice(0, names.indexOf(name)).includes(when.after);
-    if (!isEarlier) throw new Error(`${declaration.kind}: ${name} is to be done after a step that is none before it`);
+    if (!isEarlier) throw new Error(`${declaration.kind}: when.after of step ${name} must name an earlier step`);
   }
   const kind: Kind<z.output<S>> = {
     declaration,

@@ -23,7 +23,11 @@ export class Locks {
     if (lock === undefined || due?.verb !== 'create') return finding;
     const waits = (other: Child<unknown>): Finding => {
       const [name, holder] = [child, other].map((one) => `${one.type.kind}/${one.nameIn(this.#scope)}`);
-      return { ...rest, reason: 'Waiting', message: `${name} waits for ${holder}: both work on the ${lock.name}` };
+      return {
+        ...rest,
+        reason: 'Waiting',
+        message: `${name} is waiting for ${holder} to finish, because both Jobs modify the ${lock.name}`,
+      };
     };
     let isLater = false;
     for (const other of this.#children) {

@@ -169,9 +169,12 @@ export function scopeFor(kind: Kind, cr: Resource<unknown>, world: World, record
     uses: (use) => kind.plan.uses?.[use]?.ref(cr.spec) !== undefined,
     peer: (use) => {
       const wanted = kind.plan.uses?.[use];
-      if (wanted === undefined) throw new Error(`${kind.declaration.kind} uses nothing called '${use}'`);
+      if (wanted === undefined) throw new Error(`${kind.declaration.kind} does not declare the dependency '${use}'`);
       const name = wanted.ref(cr.spec);
-      if (name === undefined) throw new Error(`${kind.declaration.kind}/${cr.metadata.name} goes without '${use}'`);
+      if (name === undefined)
+        throw new Error(
+          `${kind.declaration.kind}/${cr.metadata.name} has no reference for the optional dependency '${use}'`,
+        );
       return { kind: wanted.kind, name, object: world.peer(wanted.kind, name) };
     },
   };
@@ -285,6 +288,6 @@ function rewritten(kind: Kind, scope: Scope<unknown>): Lesson | undefined {
 
 function takenBack(cr: KubeObject, ledger: Ledger): readonly Note[] {
   if (ledger.owner === undefined || ledger.owner === cr.metadata.uid) return [];
-  const message = 'data of an earlier resource of this name was found and taken back';
+  const message = 'Re-adopted the retained data of a deleted resource with the same name';
   return [{ type: 'Normal', reason: 'DataReadopted', message }];
 }

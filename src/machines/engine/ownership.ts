@@ -143,14 +143,14 @@ export function conflictWith<Spec>(
     controller.name === scope.name &&
     live.metadata.annotations?.[Annotation.proof] === wanted.metadata.annotations?.[Annotation.proof];
   if (isEarlier) {
-    const message = `${by.kind}/${by.name} is of an earlier ${scope.kind}/${scope.name}, and goes with it`;
+    const message = `${by.kind}/${by.name} belongs to a deleted ${scope.kind}/${scope.name}. Waiting for Kubernetes to garbage collect it`;
     return { is: 'absent', settled: false, reason: 'Terminating', message, by };
   }
   const living = isOfLiving(scope, live);
   const message =
     living === undefined
       ? strangerMessage(live, wanted)
-      : `${by.kind}/${by.name} belongs to ${living}, which is there; give this resource another name`;
+      : `${by.kind}/${by.name} already exists and belongs to ${living}. Use a different name for this resource`;
   return { is: 'failed', settled: false, stalled: true, reason: 'NameConflict', message, by };
 }
 
@@ -158,8 +158,8 @@ export function conflictWith<Spec>(
 function tooLarge({ unreadBytes }: Partial<UnreadView>, by: { kind: string; name: string }): Finding | undefined {
   if (unreadBytes === undefined) return undefined;
   const message =
-    `${by.kind}/${by.name} is ${Math.ceil(unreadBytes / 1024)} KiB large, which nothing is that this operator makes, and is ` +
-    `not read: take out what was written into it, or delete it to have it made anew`;
+    `${by.kind}/${by.name} is too large for the operator to read (${Math.ceil(unreadBytes / 1024)} KiB). ` +
+    'Remove the content that was added to it, or delete the object so that the operator recreates it';
   return { is: 'failed', settled: true, stalled: true, reason: 'TooLarge', message, by };
 }
 
@@ -180,17 +180,17 @@ export function strangerMessage(live: KubeObject, wanted: KubeObject): string {
   const { name, uid = '' } = live.metadata;
   const at = `${kind}/${name}`;
   const owner = controllerOf(live);
-  const otherwise = 'delete or rename it, or give this resource another name';
+  const otherwise = 'delete or rename the object, or use a different name for this resource';
   if (owner !== undefined)
-    return `${at} belongs to ${owner.kind}/${owner.name}; give this resource another name, or delete that one first`;
+    return `${at} already exists and belongs to ${owner.kind}/${owner.name}. Use a different name for this resource, or delete the other owner first`;
   const adopt =
-    `if it is this resource's, run kubectl openstack adopt, or annotate this resource with ${Annotation.adopt}: ${at}=${uid} ` +
+    `To adopt it, run kubectl openstack adopt, or annotate this resource with ${Annotation.adopt}: ${at}=${uid} ` +
     `and ${at} with ${Annotation.allowAdoptionBy}: ${wanted.metadata.annotations?.[Annotation.owner] ?? ''}`;
   const proof = live.metadata.annotations?.[Annotation.proof];
   if (proof === undefined || provesOther(live, wanted)) {
-    return `${at} was not made by this resource: nothing proves it; ${adopt}; otherwise ${otherwise}`;
+    return `${at} already exists and has no valid ownership signature for this resource. ${adopt}. Otherwise, ${otherwise}`;
   }
-  return `${at} bears the proof of another key than this operator's: another operator made it, or the key was lost; ${adopt}; otherwise ${otherwise}`;
+  return `${at} was signed with a different key: another operator created it, or this operator's digest key was lost. ${adopt}. Otherwise, ${otherwise}`;
 }
 
 /** apiVersion, kind and metadata of a child, ready for its spec. */

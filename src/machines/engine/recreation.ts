@@ -35,7 +35,7 @@ export function willBeRecreated(kind: Kind, scope: Scope<unknown>, world: World)
 export function transferToParent(cr: KubeObject, type: ResourceType, object: KubeObject): Due {
   const { apiVersion = '', kind = '', name = '', uid = '' } = controllerOf(cr) ?? {};
   const others = ownersExcept(object, [cr.metadata.uid, uid]);
-  const why = `${kind}/${name} owns it while ${cr.kind}/${cr.metadata.name} is recreated`;
+  const why = `ownership transferred to ${kind}/${name} while ${cr.kind}/${cr.metadata.name} is recreated`;
   return setOwners(type, object, [...others, { apiVersion, kind, name, uid }], why);
 }
 
@@ -47,7 +47,10 @@ export function completeTransfer(scope: Scope<unknown>, child: Child<unknown>, f
   if (object === undefined || controllerOf(object)?.uid !== scope.cr.metadata.uid) return finding;
   const owners = ownersExcept(object, [parent.uid]);
   if (owners.length === object.metadata.ownerReferences?.length) return finding;
-  return { ...finding, due: setOwners(child.type, object, owners, `${scope.kind}/${scope.name} owns it again`) };
+  return {
+    ...finding,
+    due: setOwners(child.type, object, owners, `ownership returned to the recreated ${scope.kind}/${scope.name}`),
+  };
 }
 
 /**

@@ -39,7 +39,7 @@ export function pendingRotation(
     type: ROTATION_PENDING,
     status: 'True',
     reason,
-    message: `the rotation of ${target} starts when ${action}, because all Pods must receive the new value: ${cause}`,
+    message: `The rotation of ${target} starts when ${action}, because all Pods must receive the new value: ${cause}`,
     ...(dependents.length === 0 ? {} : { wakeAt: world.now + POLL_MS }),
   });
   if (paused !== undefined)

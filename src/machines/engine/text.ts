@@ -32,7 +32,7 @@ export function fill(text: Text, read: (ref: SecretRef) => string): string {
 
 function encode(value: string, { secret, key, as }: SecretRef): string {
   const why = refusal(value, as);
-  if (why !== undefined) throw new TerminalError(`the key '${key}' of Secret/${secret} ${why}`);
+  if (why !== undefined) throw new TerminalError(`The key '${key}' of Secret/${secret} ${why}`);
   switch (as) {
     case 'url':
       // A percent-encoded value has no `$`, so oslo.config's substitution is not touched either.
@@ -74,12 +74,14 @@ export function isPem(value: string): boolean {
 
 /** Why the value cannot stand there, and what to do; undefined where it can. */
 function refusal(value: string, as: SecretRef['as']): string | undefined {
-  if (!value.isWellFormed()) return 'has half a character (a lone surrogate); change it';
+  if (!value.isWellFormed()) return 'contains invalid Unicode (a lone surrogate). Replace the value';
   if (as === 'url' || as === 'json') return undefined;
   if (as === 'pem')
-    return isPem(value) ? undefined : 'is no key or certificate in PEM; put back what was there, or delete the Secret';
+    return isPem(value)
+      ? undefined
+      : 'is not a PEM-encoded key or certificate. Restore the previous value, or delete the Secret';
   if (/[\r\n\0]/.test(value))
-    return 'has a line break or a NUL, which no configuration file can hold; write it without, as printf or echo -n do';
+    return 'contains a line break or a NUL character, which is not valid in a configuration file. Store the value on one line, for example with printf or echo -n';
   if (as === 'ini') return undefined;
   if (as === 'broker') {
     if (brokers.test(value)) return undefined;
@@ -88,12 +90,12 @@ function refusal(value: string, as: SecretRef['as']): string | undefined {
       'use a DNS name instead of an IPv6 address, and percent-encode / ? # @ , [ ] in the password and the virtual host'
     );
   }
-  if (value === '') return 'is empty, and a user of the database needs a password; write one';
+  if (value === '') return 'is empty. Set a password for the database user';
   // PyMySQL sends a password as Latin-1, MariaDB's client as it is, and SQL is read in the charset of the connection.
   if (/[^\0-\x7f]/.test(value))
-    return 'has characters beyond ASCII, and as a password those are not the same to each client; use ASCII only';
+    return 'contains non-ASCII characters, which database clients encode inconsistently. Use only ASCII characters in the password';
   if (as === 'option' && value.length > longestOption)
-    return `is too long: an option file of MariaDB holds ${longestOption} characters of a password; shorten it`;
+    return `is too long for a MariaDB option file. Use a password of at most ${longestOption} characters`;
   return undefined;
 }
 
@@ -103,7 +105,7 @@ function refusal(value: string, as: SecretRef['as']): string | undefined {
  */
 export function iniValue(value: string): string {
   const why = refusal(value, 'ini');
-  if (why !== undefined) throw new TerminalError(`a value of a configuration file ${why}`);
+  if (why !== undefined) throw new TerminalError(`A configuration value ${why}`);
   const text = value.replaceAll(/\\?\$/g, (found) => (found === '$' ? '$$' : '\\\\$'));
   return /^(?:["'].*|.*[^!-~]|[^!-~].*)$/s.test(text) ? `"${text}"` : text;
 }

@@ -222,5 +222,5 @@ function ownersOf({ metadata: { namespace, labels } }: KubeObject): string[] {
 }
 
 function unheardOf(type: ResourceType, { metadata: { namespace, name, resourceVersion } }: KubeObject): string {
-  return `${resourceName(type)} ${namespace}/${name} is at version ${resourceVersion}, which its watch has passed by without a word`;
+  return `${resourceName(type)} ${namespace}/${name} has resourceVersion ${resourceVersion}, but the watch passed that version without an event`;
 }

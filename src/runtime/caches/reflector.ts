@@ -149,7 +149,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
         this.#isServed = false;
         this.#noteActivity();
         if (this.type.isOptional === true) return this.#empty();
-        const why = `the cluster does not know ${resourceName(this.type)}`;
+        const why = `The API server does not serve the resource type ${resourceName(this.type)}`;
         throw new ApiError('NotFound', why, { code: error.code, cause: error });
       }
       throw error;
@@ -190,7 +190,9 @@ export class Reflector<T extends KubeObject = KubeObject> {
         this.#isServed = true;
         this.#listed();
         if (known !== undefined) {
-          onWentBack?.(`${resourceName(this.type)} are listed at version ${resourceVersion}, ${known} was known`);
+          onWentBack?.(
+            `the list of ${resourceName(this.type)} has resourceVersion ${resourceVersion}, which is older than the previously observed ${known}`,
+          );
         }
         return;
       }
@@ -233,7 +235,10 @@ export class Reflector<T extends KubeObject = KubeObject> {
         this.#take(event);
       }
       if (watchdog.hasBitten()) {
-        throw new ApiError('Network', `watch ${resourceName(this.type)}: silent for ${IDLE_LIMIT_MS / 1000} s`);
+        throw new ApiError(
+          'Network',
+          `watch ${resourceName(this.type)}: no data received for ${IDLE_LIMIT_MS / 1000} s`,
+        );
       }
       if (!signal.aborted) this.#noteActivity();
     } finally {

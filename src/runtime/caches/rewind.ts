@@ -48,9 +48,9 @@ export class Rewind {
   get problem(): string | undefined {
     if (this.#why === undefined) return undefined;
     const now = this.#contradicts
-      ? 'the API server still lists what was undone: every kube-apiserver has to be started anew'
-      : 'not everything is listed anew yet';
-    return `etcd was put back to an earlier state (${this.#why}): ${now}`;
+      ? 'The API server still serves cached objects from before the restore. Restart every kube-apiserver'
+      : 'The operator is relisting all objects';
+    return `etcd was restored to an earlier state (${this.#why}). ${now}`;
   }
 
   /** Resolves to true when what is known may be believed, to false when this process ends before. */
@@ -71,7 +71,7 @@ export class Rewind {
     if (this.#why !== undefined || signal.aborted) return;
     this.#why = why;
     onNoticed();
-    log.warn({ why }, 'etcd was put back to an earlier state under this operator: everything is listed anew');
+    log.warn({ cause: why }, 'Detected that etcd was restored to an earlier state. Relisting all objects');
     void this.#mend(about);
   }
 
@@ -100,7 +100,7 @@ export class Rewind {
     this.#why = undefined;
     this.#contradicts = false;
     this.#mendedAt = clock.monotonic();
-    log.info('everything is listed anew, as etcd has it now');
+    log.info('Finished relisting all objects after the etcd restore');
     onMended();
     this.#tellWaiting(true);
   }
@@ -171,7 +171,10 @@ export function comparing(
     const { resourceVersion: version, namespace, name } = object.metadata;
     if (before !== undefined && version !== undefined && isNewer(before, version)) {
       const what = `${resourceName(type)} ${namespace === undefined ? name : `${namespace}/${name}`}`;
-      notice(`${what} is at version ${version}, ${before} was known`, { type, ref: refOf(ref) });
+      notice(`${what} has resourceVersion ${version}, which is older than the previously observed ${before}`, {
+        type,
+        ref: refOf(ref),
+      });
     }
     return object;
   };

@@ -71,7 +71,7 @@ export class Store<T extends KubeObject = KubeObject> {
   /** Objects for which the indexer `name` gives `value`, in no particular order. */
   byIndex(name: string, value: string): T[] {
     const index = this.#indexes.get(name);
-    if (index === undefined) throw new Error(`no index ${name}`);
+    if (index === undefined) throw new Error(`The store has no index named ${name}`);
     return index.get(value);
   }
 

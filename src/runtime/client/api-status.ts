@@ -25,7 +25,7 @@ export function errorFromStatus(subject: Subject, code: number, body: unknown, r
   const seconds = status.details?.retryAfterSeconds ?? Number(retryAfter ?? Number.NaN);
   const causes = (status.details?.causes ?? []).map(({ field, message, reason }) => ({
     field: field ?? '',
-    message: subject.isSecret ? 'not shown for a Secret' : (message ?? ''),
+    message: subject.isSecret ? 'details are omitted because the object is a Secret' : (message ?? ''),
     // A word of a fixed set: it tells nothing of the contents.
     ...(reason === undefined ? {} : { reason }),
   }));
@@ -53,7 +53,7 @@ function messageOf(subject: Subject, code: number, status: Status, causes: reado
     const said = [fields.join(', '), harmless.exec(status.message ?? '')?.[0] ?? ''].filter((text) => text !== '');
     return `${subject.what}: ${code} ${status.reason ?? ''} ${said.join('; ')}`.trim();
   }
-  const said = status.message ?? `the server answered ${code}`;
+  const said = status.message ?? `the API server returned HTTP status ${code}`;
   return `${subject.what}: ${said.length > LONGEST_MESSAGE ? `${said.slice(0, LONGEST_MESSAGE)}…` : said}`;
 }
 

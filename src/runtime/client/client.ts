@@ -154,7 +154,7 @@ export class HttpKubeClient implements KubeClient {
       return await read(body, deadline).catch((error: unknown) => {
         // The SyntaxError is dropped: it quotes the text.
         throw error instanceof SyntaxError
-          ? new ApiError('ServerError', `${subjectOf(call).what}: the answer is not JSON`)
+          ? new ApiError('ServerError', `${subjectOf(call).what}: the response is not valid JSON`)
           : error;
       });
     } catch (error) {
@@ -304,7 +304,7 @@ function eventFrom<T extends KubeObject>(call: Call, { type, object }: RawEvent<
       throw errorFromStatus(subjectOf(call), isStatus(status) ? (status.code ?? 500) : 500, status);
     }
     default:
-      throw new ApiError('ServerError', `${subjectOf(call).what}: an event of unknown type ${type}`);
+      throw new ApiError('ServerError', `${subjectOf(call).what}: received a watch event of unknown type ${type}`);
   }
 }
 
@@ -383,9 +383,10 @@ async function* heard(
 function explain(call: Call, error: unknown, deadline: Deadline): ApiError {
   if (error instanceof ApiError) return error;
   const { what } = subjectOf(call);
-  if (deadline.hasPassed()) return new ApiError('Timeout', `${what}: no answer in time`);
-  if (deadline.signal.aborted) return new ApiError('Network', `${what}: given up`);
-  if (error instanceof SyntaxError) return new ApiError('Network', `${what}: the stream broke off inside an event`);
+  if (deadline.hasPassed()) return new ApiError('Timeout', `${what}: the request timed out`);
+  if (deadline.signal.aborted) return new ApiError('Network', `${what}: the request was canceled`);
+  if (error instanceof SyntaxError)
+    return new ApiError('Network', `${what}: the watch stream ended in the middle of an event`);
   const { code, message } = error as NodeJS.ErrnoException;
   return new ApiError('Network', `${what}: ${message || code}`, { cause: error });
 }

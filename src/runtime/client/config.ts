@@ -54,7 +54,7 @@ async function fromFiles(files: readonly string[], options: KubeConfigOptions): 
   const configs = await Promise.all(files.map(readConfig));
   const where = files.join(delimiter);
   const current = options.context ?? configs.map((config) => config['current-context']).find(Boolean);
-  if (!current) throw new Error(`kubeconfig ${where}: no current-context`);
+  if (!current) throw new Error(`kubeconfig ${where}: current-context is not set`);
   const context = named('context', current);
   const cluster = named('cluster', context.cluster);
   const user = context.user ? named('user', context.user) : {};
@@ -63,7 +63,7 @@ async function fromFiles(files: readonly string[], options: KubeConfigOptions): 
   function named<K extends 'context' | 'cluster' | 'user'>(kind: K, name: string): Entry[K] {
     const entries = configs.flatMap((config): Partial<Entry & { name: string }>[] => config[`${kind}s`] ?? []);
     const found = entries.find((entry) => entry.name === name)?.[kind];
-    if (found === undefined) throw new Error(`kubeconfig ${where}: no ${kind} ${name}`);
+    if (found === undefined) throw new Error(`kubeconfig ${where}: ${kind} ${name} does not exist`);
     return found as Entry[K];
   }
 }

@@ -19,6 +19,6 @@ export function fenced(client: KubeClient, mayWrite: () => boolean): KubeClient 
 
   function guarded(): KubeClient {
     if (mayWrite()) return client;
-    throw new ApiError('Forbidden', 'not the leader: this process must not write');
+    throw new ApiError('Forbidden', 'The write was blocked because this operator replica is not the leader');
   }
 }

@@ -41,7 +41,7 @@ function outageNews(before: Status | undefined, { outages = [], state }: Status)
   const what = `${kind}/${name}: ${reason}`;
   if (endTime === undefined) {
     const passage = { at: startTime ?? '', from: 'Ready', to: 'Degraded', why: message };
-    const served = is.remainedAvailable === true ? ', and goes on serving' : '';
+    const served = is.remainedAvailable === true ? ' (still available)' : '';
     return {
       passages: [passage],
       notes: [{ type: 'Warning', reason, message: `Ready → Degraded${served}: ${message}` }],
@@ -49,7 +49,7 @@ function outageNews(before: Status | undefined, { outages = [], state }: Status)
   }
   if (reason === 'Unobserved') return { passages: [], notes: [{ type: 'Warning', reason, message }] };
   if (state !== 'Ready') return { passages: [], notes: [] };
-  const why = `it was Degraded from ${startTime ?? 'an unknown time'} to ${endTime} because of ${what}`;
+  const why = `Recovered from an outage that lasted from ${startTime ?? 'an unknown time'} to ${endTime} (${what})`;
   const passage = { at: endTime, from: 'Degraded', to: 'Ready', why };
   return { passages: [passage], notes: [{ type: 'Normal', reason: 'Ready', message: `Degraded → Ready: ${why}` }] };
 }

@@ -55,10 +55,12 @@ function isOfAnother({ operator, recorder, onKeptOff }: ReconcileContext, cr: Ku
   if (other === undefined || other === operator) return false;
   // No namespace has a longer name: whoever wrote this may have written anything.
   const manager =
-    other.length <= 63 ? `the operator in namespace ${other}` : `an operator in no namespace that there is`;
+    other.length <= 63
+      ? `the operator in namespace ${other}`
+      : 'an unknown operator (the annotation is not a valid namespace name)';
   const message =
-    `it is managed by ${manager}; the one in ${operator} keeps off. To hand it over, stop ` +
-    `the other and annotate this resource with ${Annotation.operator}: ${operator}`;
+    `This resource is managed by ${manager}, so the operator in namespace ${operator} ignores it. To transfer it, stop ` +
+    `the other operator and annotate this resource with ${Annotation.operator}: ${operator}`;
   recorder.record(cr, { type: 'Warning', reason: 'OtherOperator', message }, 'Observe');
   onKeptOff(cr, message);
   return true;

@@ -81,7 +81,7 @@ export class Redactor {
       const change = changes.find(({ at }) => runs.every((run) => mayKnowValueBefore(at, run)));
       return change === undefined
         ? text
-        : `the log is omitted because it may contain a replaced value of Secret/${change.name}; see kubectl logs`;
+        : `the log is omitted because it may contain a replaced value of Secret/${change.name}. Use kubectl logs to read it`;
     };
     return pods.map((pod) => (saidIn(pod).length === 0 ? pod : replaceMessages(pod, clean)));
   }
@@ -138,8 +138,8 @@ function mayKnowValueBefore(time: number, { image, podCreatedAt = '', startedAt 
   return image !== undefined && Date.parse(podCreatedAt) < time && !(Date.parse(startedAt) >= time + VOLUME_UPDATE_MS);
 }
 
-const silence = 'its log is not told, as its image is not allowed (--allowed-images); see kubectl logs';
-const tooMuch = 'its log is not told, as its Secrets hold more than can be looked for in it; see kubectl logs';
+const silence = 'the log is omitted because the image is not in --allowed-images. Use kubectl logs to read it';
+const tooMuch = "the log is omitted because the Pod's Secrets are too large to redact. Use kubectl logs to read it";
 
 /** What a status would say of each component: one of its Pods has the word. */
 function quotedOf(pods: readonly KubeObject[]): Words[] {

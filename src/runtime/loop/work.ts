@@ -116,7 +116,7 @@ function onceFor(due: Due): string | undefined {
 
 function noteFor(due: Due): Work['note'] {
   if (due.verb === 'create' && due.again === true) {
-    const message = `${due.type.kind}/${due.object.metadata.name}: it was gone, and is made again`;
+    const message = `${due.type.kind}/${due.object.metadata.name} was deleted and has been recreated`;
     return { type: 'Normal', reason: 'Repaired', message };
   }
   if (due.verb === 'generate' && due.again) {

@@ -154,7 +154,7 @@ function isComponent({ children }: Kind, name: string): boolean {
 }
 
 function unproven(kind: Kind, cr: KubeObject): Note {
-  const message = `the record on Secret/${childName(cr.metadata, kind.plan.recordOn ?? '')} bears no proof of this operator: it is not believed`;
+  const message = `The checkpoint annotation on Secret/${childName(cr.metadata, kind.plan.recordOn ?? '')} is ignored because it has no valid signature from this operator`;
   return { type: 'Warning', reason: 'RecordSignatureInvalid', message };
 }
 
@@ -238,7 +238,7 @@ export function parentRefOf(kinds: readonly Kind[], cr: KubeObject) {
 function tooLarge({ unreadBytes }: Partial<UnreadView>): string | undefined {
   if (unreadBytes === undefined) return undefined;
   const [is, most] = [unreadBytes, mostSpecBytes].map((bytes) => Math.ceil(bytes / 1024));
-  return `spec: it is ${is} KiB large, and none above ${most} KiB is read: take options out of extraConfig`;
+  return `The spec is too large (${is} KiB, but the limit is ${most} KiB). Remove options from extraConfig`;
 }
 
 /** The resource with its spec checked and defaulted, or what is wrong with it. */

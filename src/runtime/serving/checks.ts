@@ -10,7 +10,7 @@ export function watchesAreAlive(reflectors: () => readonly WatchState[], limitMs
   return () => {
     // What was never heard of is not ready; a restart would not help it.
     const stale = reflectors().filter((each) => each.isSynced && each.lastActivityMs() > limitMs);
-    return stale.length === 0 ? undefined : `no word for ${limitMs / 1_000} s of ${names(stale)}`;
+    return stale.length === 0 ? undefined : `no watch activity for ${limitMs / 1_000} s: ${names(stale)}`;
   };
 }
 
@@ -18,9 +18,9 @@ export function watchesAreAlive(reflectors: () => readonly WatchState[], limitMs
 export function cachesAreSynced(reflectors: () => readonly WatchState[]): Check {
   return () => {
     const unknown = reflectors().filter(({ isServed, type }) => !isServed && type.isOptional !== true);
-    if (unknown.length > 0) return `the cluster does not know ${names(unknown)}: ${applyDefinitions}`;
+    if (unknown.length > 0) return `CRDs are not installed: ${names(unknown)}. Run ${applyDefinitions}`;
     const missing = reflectors().filter((each) => !each.isSynced);
-    return missing.length === 0 ? undefined : `not listed yet: ${names(missing)}`;
+    return missing.length === 0 ? undefined : `caches are not synced yet: ${names(missing)}`;
   };
 }
 
@@ -32,7 +32,7 @@ export function leaseIsSane(elector: { sinceRenewalMs(): number | undefined }, l
   return () => {
     const since = elector.sinceRenewalMs();
     if (since === undefined || since <= limitMs) return undefined;
-    return `leading, but the lease was last renewed ${Math.round(since / 1_000)} s ago`;
+    return `this replica is the leader, but last renewed its lease ${Math.round(since / 1_000)} s ago`;
   };
 }
 
@@ -46,7 +46,7 @@ export function nothingIsUndone({ rewind }: { readonly rewind: { readonly proble
 
 /** Alive: the event loop did not stand still for longer than the limit. */
 export function eventLoopTurns(loop: EventLoopMonitor, limitMs = 5_000): Check {
-  return () => (loop.lagMs() <= limitMs ? undefined : `the event loop stood still for ${Math.round(loop.lagMs())} ms`);
+  return () => (loop.lagMs() <= limitMs ? undefined : `the event loop was blocked for ${Math.round(loop.lagMs())} ms`);
 }
 
 export interface WatchState {

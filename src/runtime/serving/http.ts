@@ -115,7 +115,7 @@ function listen(server: Server, port: number, host: string): Promise<void> {
     server.once('error', (error: NodeJS.ErrnoException) => {
       const advice =
         error.code === 'EADDRINUSE'
-          ? 'another process has this port; choose one with --http-port or --web-port'
+          ? 'the port is already in use. Choose another port with --http-port or --web-port'
           : error.message;
       reject(new Error(`cannot listen on ${host}:${port} (${error.code}): ${advice}`, { cause: error }));
     });

@@ -83,11 +83,11 @@ describe('metrics', () => {
     metrics.watchReflector({ type: Builtin.Deployment, stats: { ...stats } });
     await samples('');
     stats.events += 10;
-    expect(await samples('reflector_')).toEqual([
-      'reflector_lists_total{resource="deployments.apps"} 2',
-      'reflector_watches_total{resource="deployments.apps"} 4',
-      'reflector_events_total{resource="deployments.apps"} 16',
-      'reflector_errors_total{resource="deployments.apps"} 8',
+    expect(await samples('openstack_operator_reflector_')).toEqual([
+      'openstack_operator_reflector_lists_total{resource="deployments.apps"} 2',
+      'openstack_operator_reflector_watches_total{resource="deployments.apps"} 4',
+      'openstack_operator_reflector_events_total{resource="deployments.apps"} 16',
+      'openstack_operator_reflector_errors_total{resource="deployments.apps"} 8',
     ]);
   });
 
@@ -99,7 +99,7 @@ describe('metrics', () => {
     expect(await samples('leader_')).toEqual(['leader_election_master_status{name="openstack-operator"} 0']);
     isLeader = true;
     expect(await samples('leader_')).toEqual(['leader_election_master_status{name="openstack-operator"} 1']);
-    expect(await samples('event_loop')).toEqual(['event_loop_lag_seconds 1.5']);
+    expect(await samples('openstack_operator_event_loop')).toEqual(['openstack_operator_event_loop_lag_seconds 1.5']);
     expect(await samples('openstack_operator_resource')).toEqual([
       'openstack_operator_resource_transitions_total{kind="Keystone",from="Pending",to="Ready"} 1',
     ]);

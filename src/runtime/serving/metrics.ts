@@ -14,8 +14,12 @@ export function createMetrics(options: { readonly clock: Clock }) {
   const registry = new Registry();
   const registers = [registry];
   const built = ['version', 'node_version'];
-  gauge(registers, 'openstack_operator_build_info', 'Always 1: which version runs, and by which Node', built, (info) =>
-    info.set({ version, node_version: process.version }, 1),
+  gauge(
+    registers,
+    'openstack_operator_build_info',
+    'Version of the operator and of Node.js. The value is always 1.',
+    built,
+    (info) => info.set({ version, node_version: process.version }, 1),
   );
   return {
     registry,
@@ -30,12 +34,24 @@ export function createMetrics(options: { readonly clock: Clock }) {
     /** Reads at each scrape whether we lead, under the name of the Lease. */
     watchLeader: (name: string, isLeader: () => boolean) => {
       const collect = (gauge: Gauge): void => gauge.set({ name }, isLeader() ? 1 : 0);
-      gauge(registers, 'leader_election_master_status', 'Whether this process leads: 1 or 0', ['name'], collect);
+      gauge(
+        registers,
+        'leader_election_master_status',
+        'Whether this replica is the leader (1) or a standby (0).',
+        ['name'],
+        collect,
+      );
     },
     /** Reads at each scrape how far the event loop lags behind. */
     watchEventLoop: (lagMs: () => number) => {
       const collect = (lag: Gauge): void => lag.set(lagMs() / 1_000);
-      gauge(registers, 'event_loop_lag_seconds', 'The longest lag of the event loop of late', [], collect);
+      gauge(
+        registers,
+        'openstack_operator_event_loop_lag_seconds',
+        'Longest recent delay of the Node.js event loop, in seconds.',
+        [],
+        collect,
+      );
     },
   };
 }
@@ -47,48 +63,68 @@ type Registers = Registry[];
 function controllerMetrics(registers: Registers) {
   const [controller, result] = ['controller', 'result'];
   return {
-    reconciles: counter(registers, 'controller_runtime_reconcile_total', 'Reconciles', [controller, result]),
-    reconcileErrors: counter(registers, 'controller_runtime_reconcile_errors_total', 'Failed reconciles', [controller]),
+    reconciles: counter(registers, 'controller_runtime_reconcile_total', 'Total number of reconciles.', [
+      controller,
+      result,
+    ]),
+    reconcileErrors: counter(
+      registers,
+      'controller_runtime_reconcile_errors_total',
+      'Total number of failed reconciles.',
+      [controller],
+    ),
     terminalReconcileErrors: counter(
       registers,
       'controller_runtime_terminal_reconcile_errors_total',
-      'Reconciles that failed in a way that trying again cannot mend',
+      'Total number of reconciles that failed with an error that a retry cannot fix.',
       [controller],
     ),
     reconcileTime: new Histogram({
       name: 'controller_runtime_reconcile_time_seconds',
-      help: 'Length of a reconcile',
+      help: 'Duration of a reconcile, in seconds.',
       labelNames: [controller],
       buckets: RECONCILE_BUCKETS,
       registers,
     }),
-    activeWorkers: gauge(registers, 'controller_runtime_active_workers', 'Workers at work', [controller]),
-    maxConcurrentReconciles: gauge(registers, 'controller_runtime_max_concurrent_reconciles', 'Workers', [controller]),
+    activeWorkers: gauge(
+      registers,
+      'controller_runtime_active_workers',
+      'Number of workers that are reconciling a resource.',
+      [controller],
+    ),
+    maxConcurrentReconciles: gauge(
+      registers,
+      'controller_runtime_max_concurrent_reconciles',
+      'Maximum number of concurrent reconciles.',
+      [controller],
+    ),
   };
 }
 
 function machineMetrics(registers: Registers) {
   return {
-    transitions: counter(registers, 'openstack_operator_resource_transitions_total', 'Transitions of machines', [
-      'kind',
-      'from',
-      'to',
-    ]),
+    transitions: counter(
+      registers,
+      'openstack_operator_resource_transitions_total',
+      'Total number of state machine transitions.',
+      ['kind', 'from', 'to'],
+    ),
     wentBack: counter(
       registers,
       'openstack_operator_etcd_restores_total',
-      'Times that etcd was put back to an earlier state',
+      'Total number of times that the operator detected an etcd restore.',
       [],
     ),
   };
 }
 
 function requestMetrics(registers: Registers): (request: RequestInfo) => void {
-  const requests = counter(registers, 'rest_client_requests_total', 'Requests to the API server', [
-    'code',
-    'method',
-    'host',
-  ]);
+  const requests = counter(
+    registers,
+    'rest_client_requests_total',
+    'Total number of requests to the Kubernetes API server.',
+    ['code', 'method', 'host'],
+  );
   // client-go calls a request without an answer <error>.
   return ({ code, method, host }) => requests.inc({ code: code === 0 ? '<error>' : code, method, host });
 }
@@ -102,16 +138,31 @@ interface QueueState {
 function queueMetrics(registers: Registers, clock: Clock) {
   const name = ['name'];
   const queues = new Map<string, QueueState>();
-  const adds = counter(registers, 'workqueue_adds_total', 'Keys added', name);
-  const retries = counter(registers, 'workqueue_retries_total', 'Keys added again after a failure', name);
-  const waited = histogram('workqueue_queue_duration_seconds', 'How long a key waited');
-  const worked = histogram('workqueue_work_duration_seconds', 'How long work on a key took');
-  scraped('workqueue_depth', 'Keys waiting', (queue) => queue.length);
-  scraped('workqueue_unfinished_work_seconds', 'Time spent on all work under way', (queue) =>
-    secondsOfWork(queue).reduce((sum, seconds) => sum + seconds, 0),
+  const adds = counter(registers, 'workqueue_adds_total', 'Total number of items added to the work queue.', name);
+  const retries = counter(
+    registers,
+    'workqueue_retries_total',
+    'Total number of items requeued after a failure.',
+    name,
   );
-  scraped('workqueue_longest_running_processor_seconds', 'Time spent on the oldest work under way', (queue) =>
-    Math.max(0, ...secondsOfWork(queue)),
+  const waited = histogram(
+    'workqueue_queue_duration_seconds',
+    'Time that an item waits in the work queue, in seconds.',
+  );
+  const worked = histogram(
+    'workqueue_work_duration_seconds',
+    'Time taken to process an item from the work queue, in seconds.',
+  );
+  scraped('workqueue_depth', 'Number of items waiting in the work queue.', (queue) => queue.length);
+  scraped(
+    'workqueue_unfinished_work_seconds',
+    'Total time spent so far on the items in progress, in seconds.',
+    (queue) => secondsOfWork(queue).reduce((sum, seconds) => sum + seconds, 0),
+  );
+  scraped(
+    'workqueue_longest_running_processor_seconds',
+    'Time spent so far on the oldest item in progress, in seconds.',
+    (queue) => Math.max(0, ...secondsOfWork(queue)),
   );
   return {
     queueHooks: (queue: string): QueueHooks => ({
@@ -143,11 +194,18 @@ interface ReflectorState {
   readonly stats: Readonly<ReflectorStats>;
 }
 
+const reflectorCounts = {
+  lists: 'list operations',
+  watches: 'watches started',
+  events: 'watch events received',
+  errors: 'failed lists and watches',
+} as const;
+
 function reflectorMetrics(registers: Registers): (reflector: ReflectorState) => void {
   const reflectors: ReflectorState[] = [];
   for (const what of ['lists', 'watches', 'events', 'errors'] as const) {
-    const name = `reflector_${what}_total`;
-    counter(registers, name, `What reflectors did: ${what}`, ['resource'], (target) => {
+    const name = `openstack_operator_reflector_${what}_total`;
+    counter(registers, name, `Total number of ${reflectorCounts[what]}, by resource type.`, ['resource'], (target) => {
       target.reset();
       for (const { type, stats } of reflectors) target.inc({ resource: resourceName(type) }, stats[what]);
     });

@@ -15,14 +15,14 @@ const told = new Set([
 ]);
 
 const help = {
-  openstack_operator_resources: 'Resources by the state of their machine',
-  openstack_operator_resource_condition: 'Conditions of each resource: 1 where True, else 0',
+  openstack_operator_resources: 'Number of custom resources in each state.',
+  openstack_operator_resource_condition: 'Whether a condition of a resource is True (1) or not (0).',
   openstack_operator_resource_unavailable_seconds:
-    'For how long a resource that was Ready has not done its work; 0 while it does',
-  openstack_operator_resource_job_failures: 'How often a Job has failed in a row',
-  openstack_operator_nodes: 'Number of nodes of a resource, including unreachable nodes',
-  openstack_operator_nodes_ready: 'Number of nodes of a resource that are reachable and ready',
-  openstack_operator_node_unreachable: 'Always 1. Exists for each unreachable node of a resource',
+    'Time since a previously Ready resource became unavailable, in seconds. The value is 0 while it is available.',
+  openstack_operator_resource_job_failures: 'Number of consecutive failures of a Job.',
+  openstack_operator_nodes: 'Number of nodes that are labeled for a resource, including unreachable nodes.',
+  openstack_operator_nodes_ready: 'Number of nodes that are labeled for a resource and are reachable and ready.',
+  openstack_operator_node_unreachable: 'Reports each unreachable node of a resource. The value is always 1.',
 } as const;
 
 /**

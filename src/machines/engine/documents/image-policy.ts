@@ -74,8 +74,8 @@ const refused = `variables.images[0].filter(field,
 )`;
 
 const message = `variables.refused.map(field, field + ' ' + variables.images[0][field]).join(', ') +
-' is none of the images that the operator was installed to run (' + variables.allowed.join(', ') +
-'): use one of those, or ask whoever installed it to allow this one'`;
+' is not an allowed image (allowed: ' + variables.allowed.join(', ') +
+'). Use an allowed image, or ask the administrator of the operator to allow this one'`;
 
 interface Schema {
   readonly type?: string;

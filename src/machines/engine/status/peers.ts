@@ -43,13 +43,13 @@ export function peerTrouble(peer: Peer): StepFact | undefined {
     return no(`${at} is being deleted${status.waitingFor === undefined ? '' : `: ${status.waitingFor}`}`);
   const ready = status.conditions?.find(({ type }) => type === 'Ready');
   const generation = peer.object.metadata.generation ?? 0;
-  if (ready === undefined) return no(`${at} has not been looked at yet`);
-  if ((ready.observedGeneration ?? 0) < generation) return no(`${at} is being changed`);
+  if (ready === undefined) return no(`${at} has not been reconciled yet`);
+  if ((ready.observedGeneration ?? 0) < generation) return no(`${at} is being updated`);
   if (ready.status === 'True') return undefined;
   const since = Date.parse(ready.lastTransitionTime ?? '');
   // Its own status tells more, in words that change: all who use it would write theirs anew each time.
   if (status.state === 'Degraded')
-    return no(`${at} is ${status.cause?.reason === 'RollingOut' ? 'being changed' : 'Degraded'}`, since);
+    return no(`${at} is ${status.cause?.reason === 'RollingOut' ? 'being updated' : 'Degraded'}`, since);
   return no(`${at} is not Ready: ${ready.message ?? 'no reason given'}`, since);
 }
 

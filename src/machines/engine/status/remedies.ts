@@ -25,26 +25,28 @@ const issuers = 'kubectl -n $NS get certificates,certificaterequests,issuers,clu
 const renewal: Remedy = {
   isForPeople: true,
   about:
-    'If the message names a Pod, resume or repair its resource so that the CA rollover can continue. Otherwise, check why the issuer does not renew the certificate, or store a new CA in its Secret.',
+    'A certificate has expired or its renewal is overdue. If the message names a Pod, resume or repair the resource of that Pod so that the CA rotation can continue. Otherwise, check why the issuer does not renew the certificate, or store a new CA in its Secret.',
   commands: [issuers, edit],
   more: 'secure/tls.md',
 };
 const image: Remedy = {
-  about: 'The image cannot be fetched: see to its name, the pull Secret, and whether the registry answers.',
+  about:
+    'The node cannot pull the container image. Check the image name, the image pull Secret, and that the registry is reachable.',
   commands: [describe],
 };
 const memory: Remedy = {
-  about: 'It needs more memory than it may have: give it more in `resources`.',
+  about:
+    'The container was killed because it ran out of memory. Raise its memory limit in the `resources` field of the spec.',
   commands: [describe, edit],
 };
 const server: Remedy = {
   about:
-    'The API server does not answer as it should. It is asked again by itself; where that lasts, see to the API server.',
+    'A request to the Kubernetes API server failed. The operator retries automatically. If the error persists, check the health of the API server.',
   commands: ["kubectl get --raw '/readyz?verbose'"],
 };
 const refused: Remedy = {
   about:
-    'The API server refuses an object: mend what the sentence quotes, mostly a value in the spec or a policy of the cluster.',
+    'The Kubernetes API server rejected an object. The condition message quotes the error. The usual cause is an invalid value in the spec or an admission policy.',
   commands: [explained, edit],
 };
 
@@ -52,36 +54,50 @@ const refused: Remedy = {
 export const remedies: Readonly<Record<string, Remedy>> = {
   // Pods
   CrashLoopBackOff: {
-    about: 'Its program ends again and again: read what it said last.',
+    about: 'The container keeps crashing. Check the logs of its previous run.',
     commands: [before, describe],
   },
   Degraded: {
-    about: 'Its Pod does not answer, or not yet, if it has only just begun: read what it says.',
+    about:
+      'A Pod is not ready. This is expected shortly after the Pod starts. If it stays unready, check its logs and Events.',
     commands: [logs, describe],
   },
-  Error: { about: 'Its program has ended with an error: read what it said.', commands: [logs, describe] },
+  Error: { about: 'The container exited with an error. Check its logs.', commands: [logs, describe] },
   OOMKilled: memory,
   ErrImagePull: image,
   ImagePullBackOff: image,
-  InvalidImageName: { isForPeople: true, about: 'No image can have this name: correct it.', commands: [edit] },
+  InvalidImageName: {
+    isForPeople: true,
+    about: 'The container image name is not valid. Correct the image in the spec.',
+    commands: [edit],
+  },
   CreateContainerConfigError: {
-    about: 'A Secret or ConfigMap that the Pod reads is not there or lacks a key: the Events say which.',
+    about:
+      'A Secret or ConfigMap that the Pod uses does not exist or lacks a key. The Events of the Pod name the object.',
     commands: [describe],
   },
-  CreateContainerError: { about: 'The node cannot start the container: the Events say why.', commands: [describe] },
-  RunContainerError: { about: 'The node cannot start the container: the Events say why.', commands: [describe] },
+  CreateContainerError: {
+    about: 'The node cannot create the container. Check the Events of the Pod for the cause.',
+    commands: [describe],
+  },
+  RunContainerError: {
+    about: 'The node cannot start the container. Check the Events of the Pod for the cause.',
+    commands: [describe],
+  },
   Evicted: {
-    about: 'Its node ran out of memory or disk: make room there, or let it ask for as much as it needs.',
+    about:
+      'The Pod was evicted because its node ran out of memory or disk space. Free up resources on the node, or raise the resource requests of the Pod to match its usage.',
     commands: [describe, 'kubectl describe nodes'],
   },
   Unschedulable: {
-    about: 'No node has room for the Pod, or none fits: add one, or ask for less.',
+    about:
+      'The Pod cannot be scheduled, because no node has enough free resources or matches its scheduling constraints. Add a node, lower the resource requests, or relax the constraints.',
     commands: [describe, 'kubectl describe nodes'],
   },
   PodStuckTerminating: {
     isForPeople: true,
     about:
-      'Its node does not answer. Only where that is gone for good, delete the Node: the Pod starts elsewhere then. Where the node comes back, two would write to one volume.',
+      'The Pod cannot finish terminating, usually because its node is unreachable. If the node is permanently lost, delete the Node object so that the Pod starts on another node. Do not delete a Node that may still be running, because two Pods could then write to the same volume.',
     commands: ['kubectl get nodes', describe],
   },
   NodePodStuckTerminating: {
@@ -121,28 +137,32 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   MemberMissing: {
     isForPeople: true,
     about:
-      'Bring its node back. Only where that is gone for good, delete the Node, and claim and Pod of the member: what only it had is lost. One that is merely out of sight may still be written to.',
+      'A member of a database or message broker cluster is unreachable. Restore its node. If the node is permanently lost, delete the Node, and then the PersistentVolumeClaim and Pod of the member. Data that only this member held is lost. Make sure that the node is powered off first, because an unreachable member may still accept writes.',
     commands: ['kubectl get nodes', describe],
     more: 'configure/high-availability.md#when-they-do-not-come-back',
   },
   FailedCreate: {
     isForPeople: true,
-    about: 'The cluster lets no Pod in: change the quota, the policy or the webhook that is quoted.',
+    about:
+      'Kubernetes rejected the creation of a Pod. Change the resource quota, admission policy or webhook that the condition message names.',
     commands: [describe, 'kubectl -n $NS get resourcequota,limitrange'],
   },
-  ProgressDeadlineExceeded: { about: 'The new Pods do not come up: the Events say why.', commands: [describe] },
+  ProgressDeadlineExceeded: {
+    about: 'The new Pods did not become ready before the rollout deadline. Check the Events for the cause.',
+    commands: [describe],
+  },
 
   // The way in
   CRDNotInstalled: {
     isForPeople: true,
     about:
-      'The cluster has no such kind of object: install what brings it, such as Gateway API or cert-manager, or ask for what goes without. It is looked for twice a minute.',
+      'The spec requires a CRD that is not installed. Install the component that provides it, such as Gateway API or cert-manager, or disable the feature in the spec. The operator checks for the CRD every 30 seconds.',
     commands: ['kubectl api-resources', edit],
     more: 'configure/expose-apis.md',
   },
   RouteNotAccepted: {
     about:
-      'Users are not let in by this route yet: the sentence says why. Its Gateway has to be there, with a controller, and a listener that allows routes of this namespace and has these hosts.',
+      'The Gateway has not accepted the HTTPRoute, so the public endpoint is unreachable. Check that the Gateway exists and has a running controller. It also needs a listener that matches the hostnames and allows routes from this namespace.',
     commands: [describe, 'kubectl get gateways -A', edit],
     more: 'configure/expose-apis.md',
   },
@@ -164,26 +184,27 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   },
   PolicyNotAccepted: {
     about:
-      'The gateway does not say that it calls the API by TLS. Where it knows no BackendTLSPolicy, write `backendTLS: false` beside its name.',
+      'The Gateway has not accepted the BackendTLSPolicy, which makes it connect to the API over TLS. If the Gateway controller does not support BackendTLSPolicy, set `backendTLS: false` in the `gateway` section of the spec.',
     commands: [describe, edit],
     more: 'secure/tls.md',
   },
   IPv6Unsupported: {
     isForPeople: true,
-    about: 'The programs listen on IPv4 alone: it takes a cluster whose first range of Services is one of IPv4.',
+    about: 'The OpenStack services listen only on IPv4. Use a cluster whose primary Service CIDR is an IPv4 range.',
     commands: [describe, 'kubectl get servicecidrs'],
   },
 
   // Certificates
   CertificatePending: {
-    about: 'The issuer has not signed yet. Where that lasts: it has to be there and Ready, and the request approved.',
+    about:
+      'The issuer has not signed the certificate yet. If this persists, check that the issuer exists and is Ready, and that the CertificateRequest is approved.',
     commands: [describe, issuers],
     more: 'secure/tls.md',
   },
   CertificateInvalid: {
     isForPeople: true,
     about:
-      'No client would take this certificate, so no Pod gets it: mend what the sentence says, or name another who signs.',
+      'Clients would reject this certificate, so the operator does not deploy it. Fix the problem that the condition message describes, or use a different issuer.',
     commands: [describe, edit],
     more: 'secure/tls.md',
   },
@@ -192,11 +213,12 @@ export const remedies: Readonly<Record<string, Remedy>> = {
 
   // Jobs
   JobFailed: {
-    about: 'A Job has failed and is tried again: read what it said, mend that, and do not wait.',
+    about:
+      'A Job failed. The operator retries it with increasing delays. Check the logs of the Job and fix the cause. Then run the retry command to skip the delay.',
     commands: [logs, retry],
   },
   JobDeadlineExceeded: {
-    about: 'A Job took too long and is tried again: read where it stood.',
+    about: 'A Job exceeded its deadline, and the operator will retry it. Check its logs to see where it stopped.',
     commands: [logs, retry],
   },
   JobSlow: {
@@ -207,25 +229,28 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   },
   JobSuspended: {
     isForPeople: true,
-    about: 'Somebody, or a queue, holds the Job: let it run.',
+    about: 'A user or a queueing controller suspended the Job. Resume the Job.',
     commands: [`kubectl -n $NS patch $OBJECT --type merge -p '{"spec":{"suspend":false}}'`],
   },
 
   // The spec, and what it names
   InvalidSpec: {
     isForPeople: true,
-    about: 'Correct the spec as the sentence says; nothing is touched until then.',
+    about:
+      'The spec is invalid. Correct the field that the condition message names. The operator makes no changes to the resource until the spec is valid.',
     commands: [edit],
   },
   ImageNotAllowed: {
     isForPeople: true,
-    about: 'Take an image that the operator was installed to run, or have whoever installed it allow this one.',
+    about:
+      "The image is not in the operator's list of allowed images. Use an allowed image, or ask the operator's administrator to add this image to `--allowed-images`.",
     commands: [edit],
     more: 'installation/air-gapped.md',
   },
   ClusteringRequired: {
     isForPeople: true,
-    about: 'Its data is that of a cluster, which stays one: write so in the spec, as it was before.',
+    about:
+      'The existing data belongs to a cluster, and clustering cannot be disabled afterward. Restore the previous clustering settings in the spec.',
     commands: [edit],
     more: 'configure/high-availability.md',
   },
@@ -237,28 +262,34 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     commands: [edit],
   },
   DependencyNotReady: {
-    about: 'It uses a resource that is not there, or has no data yet: create that, or name one that there is.',
+    about:
+      'A resource that this resource depends on does not exist or is not Ready. Create or repair that resource, or change the reference in the spec.',
     commands: ['kubectl -n $NS get openstack', edit],
   },
   Paused: {
     isForPeople: true,
-    about: 'Somebody has paused it, and nothing of it is changed until it is resumed.',
+    about: 'Reconciliation of the resource is paused. The operator makes no changes to it until you resume it.',
     commands: ['kubectl openstack resume -n $NS $RESOURCE'],
   },
   SecretNotFound: {
     isForPeople: true,
-    about: 'Create the Secret that the spec names, with the key that the sentence names.',
+    about: 'A Secret that the spec refers to does not exist. Create it with the key that the condition message names.',
     commands: ['kubectl -n $NS get secrets'],
   },
-  SecretKeyNotFound: { isForPeople: true, about: 'Add the key to the Secret.', commands: [describe] },
+  SecretKeyNotFound: {
+    isForPeople: true,
+    about: 'A Secret lacks a required key. Add the key that the condition message names.',
+    commands: [describe],
+  },
   SecretInvalid: {
     isForPeople: true,
     about:
-      'Store the value in the Secret as one line without a trailing newline. Use `printf`, not `echo`. If the message names a CA or an issuer, repair that instead.',
+      'A Secret contains a value that the operator cannot use. Store the value as one line without a trailing newline, for example with `printf` instead of `echo`. If the message names a CA or an issuer, repair that instead.',
     commands: [describe],
   },
   SecretUnreadable: {
-    about: 'The operator may not read the Secret, or has not yet: its log says which.',
+    about:
+      "The operator has not read the Secret yet, or lacks RBAC permission to read it. If this persists, check the operator's logs.",
     commands: ['kubectl -n $OPERATOR logs deployment/openstack-operator --tail=50'],
   },
   SecretLost: {
@@ -269,48 +300,54 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   KeyReplaced: {
     isForPeople: true,
     about:
-      'Somebody has written another key over the one that data was encrypted with. The services go on with the former, and nothing is rolled out. Put it back, from a backup or from the configuration, which still has it.',
+      "An encryption key in a Secret was overwritten, but existing data is encrypted with the original key. The services keep using the original key, and rollouts are blocked. Restore the original key from a backup, or from the service's configuration Secret, which still contains it.",
     commands: [describe],
   },
   KeyMissing: {
     isForPeople: true,
     about:
-      'Put the key back into the Secret from a backup. Deleted, the Secret is made anew with other values: what only the old ones open is lost.',
+      'A key is missing from a generated Secret. Restore the key from a backup. Do not delete the Secret unless you accept new values: data that was encrypted with the old values cannot be recovered.',
     commands: [describe],
   },
   StorageClassNotFound: {
     isForPeople: true,
-    about: 'Create the StorageClass, or name one that there is.',
+    about: 'The StorageClass does not exist. Create it, or specify an existing StorageClass.',
     commands: ['kubectl get storageclass', edit],
   },
 
   // Data
-  VolumePending: { about: 'No volume has been made for the claim yet: its Events say why.', commands: [describe] },
+  VolumePending: {
+    about: 'The PersistentVolumeClaim is not bound to a volume yet. Check its Events for the cause.',
+    commands: [describe],
+  },
   VolumeLost: {
-    about: 'The volume is gone. Bring it back, or restore a copy: with an empty one in its place the data is lost.',
+    about:
+      'The volume that held the data no longer exists. Recover the volume, or restore the data from a backup. If you replace it with an empty volume, the data is lost.',
     commands: ['kubectl -n $NS get pvc', 'kubectl get pv'],
   },
   VolumeTerminating: {
     isForPeople: true,
-    about: 'Somebody deleted the claim: the data goes when its Pod ends. Make a copy now; this cannot be taken back.',
+    about:
+      'The PersistentVolumeClaim is being deleted, and its data will be lost when the Pod that uses it stops. The deletion cannot be canceled. Back up the data now.',
     commands: [describe],
   },
   VolumeResizeFailed: {
     isForPeople: true,
-    about: 'The storage could not make the volume larger: see to it, or ask for the size that it has.',
+    about:
+      'The storage provider could not expand the volume. Check the Events of the PersistentVolumeClaim, or set the size in the spec back to the current size of the volume.',
     commands: [describe, edit],
   },
   DataReplaced: {
     isForPeople: true,
     about:
-      'The volume is not the one with the data. Put the data back, then say so by the annotation `accept-data` that the sentence quotes. With `=empty` all begins anew, and what was there is given up.',
+      'The database volume was replaced and may not contain the original data. Restore the data, and then set the `accept-data` annotation that the condition message shows. To start with an empty database and abandon the old data, use the value that ends in `=empty`.',
     commands: [explained],
     more: 'operate/backup.md',
   },
   VolumeReplaced: {
     isForPeople: true,
     about:
-      'The volume is not the one with the data. Put the data back, then say so by the annotation `accept-data` that the sentence quotes. With `=empty` it goes on without.',
+      'The volume was replaced and may not contain the original data. Restore the data, and then set the `accept-data` annotation that the condition message shows. To continue without the old data, use the value that ends in `=empty`.',
     commands: [explained],
   },
 
@@ -318,22 +355,23 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   ComputeRemovalBlocked: {
     isForPeople: true,
     about:
-      'A compute is gone and Nova keeps it: evacuate or delete the servers that it has, or end what still reports there.',
+      'A compute node was removed, but Nova cannot deregister it. Evacuate or delete the instances on that host, or stop the nova-compute process that still reports from it.',
     commands: ['openstack server list --all-projects --host NODE', retry],
   },
   PrivilegedDisabled: {
     about:
-      'Parts of it need root on nodes, and the operator may not start them: whoever installed it decides about `--allow-privileged`.',
+      "Some components require privileged Pods, which this operator installation does not allow. Ask the operator's administrator to enable `--allow-privileged`.",
     commands: [explained],
   },
   NamespaceNotPrivileged: {
-    about: 'Parts of it need root on nodes: whoever owns the namespace allows that by a label, if he wants it.',
+    about:
+      'Some components require privileged Pods, which the namespace does not allow. To allow them, label the namespace with the Pod Security level `privileged`.',
     commands: ['kubectl label namespace $NS pod-security.kubernetes.io/enforce=privileged'],
   },
 
   NamespaceUnknown: {
     about:
-      'Whether parts of it may have root on nodes is said by its namespace, which the operator may not read: let it.',
+      'The operator lacks RBAC permission to read the Namespace object, so it cannot check whether privileged Pods are allowed there. Grant the permission.',
     commands: ['kubectl apply -f config/namespaced/reader.yaml'],
     more: 'installation/namespace-scoped.md#what-it-goes-without',
   },
@@ -342,20 +380,20 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   NameConflict: {
     isForPeople: true,
     about:
-      'Something of somebody else has the name: see what it is, then have it taken over, or rename one of the two.',
+      'An object with the required name already exists and does not belong to this resource. Inspect the object. Then adopt it, delete it, or use a different name for the resource.',
     commands: ['kubectl openstack adopt -n $NS $RESOURCE'],
     more: 'concepts/deletion.md#adopting',
   },
   Overridden: {
     isForPeople: true,
     about:
-      'Somebody or a policy changes it back each time: write the value that is quoted in the resource, or stop them.',
+      'Another controller or an admission policy keeps reverting a field that the operator sets. Set the value from the condition message in the spec, or stop the other controller from changing the field.',
     commands: ['kubectl -n $NS get $OBJECT -o yaml --show-managed-fields'],
     more: 'installation/air-gapped.md#mirrors',
   },
   TooLarge: {
     isForPeople: true,
-    about: 'Somebody wrote so much into the object that it is not read: take it out.',
+    about: 'The object is too large for the operator to read. Remove the content that was added to it.',
     commands: ['kubectl -n $NS edit $OBJECT'],
   },
   StillReferenced: {
@@ -368,11 +406,12 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   // The API server
   Forbidden: {
     about:
-      "The operator lacks a right, or a policy refuses it: apply the operator's manifests again, or change the policy.",
+      "The Kubernetes API server denied a request, because the operator lacks an RBAC permission or a policy forbids the request. Reapply the operator's manifests, or change the policy.",
     commands: [explained],
   },
   Unauthorized: {
-    about: "The API server does not know the operator's account any more: apply its manifests again.",
+    about:
+      "The Kubernetes API server rejected the operator's credentials. Its ServiceAccount may have been deleted. Reapply the operator's manifests.",
     commands: ['kubectl -n $OPERATOR get deployment,pods,serviceaccount'],
   },
   Rejected: refused,

@@ -13,7 +13,7 @@ export function servingOf(kind: Kind, scope: Scope<unknown>, findings: readonly 
     return {
       is: false,
       reason: isStopped ? 'Stopped' : reason,
-      message: isStopped ? `${by.kind}/${by.name} is to have no Pod` : message,
+      message: isStopped ? `${by.kind}/${by.name} is scaled to zero replicas` : message,
       by,
       ...(since === undefined ? {} : { since }),
     };
@@ -27,7 +27,7 @@ export function servingOf(kind: Kind, scope: Scope<unknown>, findings: readonly 
   return {
     is: true,
     reason: 'Serving',
-    message: 'it answers',
+    message: 'The resource is available to its clients',
     ...(latest === undefined ? {} : { by: latest.by, since: latest.since ?? 0 }),
     ...(latest?.brokeOffAt === undefined ? {} : { brokeOffAt: latest.brokeOffAt }),
   };

@@ -1,4 +1,5 @@
 import type { KubeObject } from '../../../kube/object.ts';
+import { Annotation } from '../annotations.ts';
 import type { Kind, Told } from '../kind.ts';
 import { type Ledger } from '../ledger.ts';
 import type { Decision } from '../machine/decide.ts';
@@ -22,6 +23,12 @@ export function failureFact({ reason, message, terminal }: Failure): StepFact {
 }
 
 const historyLength = 20;
+
+const lifecycleMessages = {
+  live: 'Reconciliation is active',
+  paused: 'Reconciliation is paused',
+  deleting: 'The resource is being deleted',
+} as const;
 
 /**
  * The whole status, from the view and the decision. Times of what did not change are taken over from `before`, so that
@@ -143,7 +150,7 @@ export function obstacleIn(kind: Kind, view: View, failure?: Failure): Obstacle 
   const open =
     facts.find((step) => step !== undefined && step.is !== 'done') ?? facts.find((step) => step?.healthy === false);
   if (view.facts.lifecycle === 'paused' && open !== undefined) {
-    return { reason: 'Paused', message: `paused by annotation; ${open.message}` };
+    return { reason: 'Paused', message: `Reconciliation is paused; ${open.message}` };
   }
   return failure === undefined ? open : failureFact(failure);
 }
@@ -159,17 +166,17 @@ function conditionsFor(kind: Kind, view: View, obstacle: Obstacle | undefined, f
           type: 'Ready',
           status: 'False',
           reason: obstacle?.reason ?? 'Deleting',
-          message: obstacle?.message ?? 'it is being deleted',
+          message: obstacle?.message ?? 'The resource is being deleted',
         }
       : obstacle === undefined
-        ? { type: 'Ready', status: 'True', reason: 'Ready', message: 'every step is done and works' }
+        ? { type: 'Ready', status: 'True', reason: 'Ready', message: 'All steps are complete and healthy' }
         : { type: 'Ready', status: 'False', reason: obstacle.reason, message: obstacle.message };
   const stalled: Told =
     stalledBy !== undefined
       ? { type: 'Stalled', status: 'True', reason: stalledBy.reason, message: stalledBy.message }
       : failure?.terminal === true
         ? { type: 'Stalled', status: 'True', reason: failure.reason, message: failure.message }
-        : { type: 'Stalled', status: 'False', reason: 'NotStalled', message: 'nothing needs a person' };
+        : { type: 'Stalled', status: 'False', reason: 'NotStalled', message: 'No user action is required' };
   // As kstatus has it: there only while it is true.
   const isAtWork = obstacle !== undefined && lifecycle === 'live' && stalled.status === 'False';
   const reconciling: Told[] = isAtWork
@@ -182,7 +189,7 @@ function conditionsFor(kind: Kind, view: View, obstacle: Obstacle | undefined, f
             type: 'Paused',
             status: 'True',
             reason: 'PauseRequested',
-            message: 'no change is made until the annotation is taken away',
+            message: `Reconciliation is paused. To resume it, remove the annotation ${Annotation.paused}`,
           },
         ]
       : [];
@@ -207,11 +214,12 @@ function conditionsFor(kind: Kind, view: View, obstacle: Obstacle | undefined, f
 /** The first step that is not done says why; those after it say what they wait for. */
 function stepCondition(kind: Kind, name: string, view: View): Told {
   const step = view.facts.steps[name];
-  if (step === undefined) return { type: name, status: 'Unknown', reason: 'Unknown', message: 'not looked at yet' };
+  if (step === undefined)
+    return { type: name, status: 'Unknown', reason: 'Unknown', message: 'This step has not been evaluated yet' };
   if (step.is === 'done' && step.healthy) return { type: name, status: 'True', reason: 'Done', message: step.message };
   const open = kind.stepNames.find((other) => view.facts.steps[other]?.is !== 'done');
   if (step.is === 'todo' && open !== undefined && open !== name) {
-    return { type: name, status: 'False', reason: 'Waiting', message: `waits for ${open}` };
+    return { type: name, status: 'False', reason: 'Waiting', message: `Waiting for step ${open} to complete` };
   }
   return { type: name, status: 'False', reason: step.reason, message: step.message };
 }
@@ -225,10 +233,10 @@ export function passages(decision: Decision, view: View, now: number): Passage[]
     to,
     why: short(
       terms.length === 0
-        ? 'every step is done'
+        ? 'All steps are complete'
         : terms
             .map((term) =>
-              'step' in term ? causeOf(term.step, factFor(view, term.step)) : `the resource is ${view.facts.lifecycle}`,
+              'step' in term ? causeOf(term.step, factFor(view, term.step)) : lifecycleMessages[view.facts.lifecycle],
             )
             .join('; '),
       200,
@@ -239,7 +247,9 @@ export function passages(decision: Decision, view: View, now: number): Passage[]
 /** A step that was done before and is not well now lets pass all the same; its message is of what is not well. */
 function causeOf(step: string, fact: StepFact | undefined): string {
   if (fact === undefined) return step;
-  return fact.is === 'done' && !fact.healthy ? `${step} was done before (${fact.message})` : fact.message;
+  return fact.is === 'done' && !fact.healthy
+    ? `Step ${step} completed earlier but is unhealthy now (${fact.message})`
+    : fact.message;
 }
 
 function factFor(view: View, step: string): StepFact | undefined {
