@@ -1,9 +1,10 @@
 """Members of a Galera cluster, by the program that runs in their Pods, on virtual time, while they are killed, ended, cut
 off and lost. What is wrong is printed with the one command that replays it."""
-import argparse, sys, time
+import argparse, copy, sys, time
 
 import disturbances
 import program
+from galera import data
 from world import World
 
 # So long it may take until all is well after the last disturbance: Kubernetes waits for up to five minutes with a container.
@@ -42,6 +43,8 @@ def story(world, among):
         world.wait(heals)
     if among is None and random.random() < 0.5:
         resize_randomly(world)
+    if among is None and random.random() < 0.3:
+        restore_snapshot(world)
 
 
 def resize(world, replicas):
@@ -67,6 +70,23 @@ def resize_randomly(world):
         resize(world, random.choice([0, 0, 1, 1, 3, 5]))
     resize(world, 5)
     calm(world)
+
+
+def restore_snapshot(world):
+    """Replaces the volume of one stopped member with a snapshot from the previous time that the cluster was stopped."""
+    size = world.size
+    resize(world, 0)
+    snapshots = [copy.copy(pod.volume) for pod in world.pods]
+    for snapshot in snapshots:
+        snapshot.texts = dict(snapshot.texts)
+    resize(world, size)
+    world.clock.sleep(20)
+    resize(world, 0)
+    # Prefer a snapshot that claims to have the newest data.
+    index = max(range(size), key=lambda each: 'safe_to_bootstrap: 1' in snapshots[each].texts.get(f'{data}/grastate.dat', ''))
+    world.note('--- restore a snapshot', world.pods[index].name)
+    world.pods[index].volume = snapshots[index]
+    resize(world, size)
 
 
 def calm(world):

@@ -32,6 +32,8 @@ export interface SecretView extends KubeObject {
   digests: Readonly<Record<string, string>>;
   /** When somebody else than the operator has last written what is in it. */
   rewritten?: string;
+  /** Set if the checkpoint annotation comes from a restore, so it can be older than the status. */
+  hasRestoredCheckpoint?: true;
   /** Where a person has written it: keys whose value is no line of text, or, called by a number, no Fernet key. */
   unfit?: readonly string[];
   certificates?: Certificates;

@@ -125,6 +125,15 @@ export function rewrittenAt({ metadata: { managedFields = [] } }: KubeObject): s
     .at(-1);
 }
 
+/** Returns true if a client other than the operator last wrote the checkpoint annotation, as a restore of the Secret does. */
+function hasRestoredCheckpoint({ metadata: { managedFields = [] } }: KubeObject): boolean {
+  type Entry = { manager?: string; fieldsV1?: { 'f:metadata'?: { 'f:annotations'?: object } } };
+  const managers = (managedFields as Entry[]).filter(
+    ({ fieldsV1 }) => `f:${Annotation.record}` in (fieldsV1?.['f:metadata']?.['f:annotations'] ?? {}),
+  );
+  return managers.length > 0 && managers.every(({ manager }) => manager !== FIELD_MANAGER);
+}
+
 function slimSecret(secret: KubeObject, digest: Digest): SecretView {
   const data = (secret['data'] ?? {}) as Record<string, string>;
   const read = keysToRead(Object.keys(data));
@@ -153,6 +162,7 @@ function slimSecret(secret: KubeObject, digest: Digest): SecretView {
     ...(isCertified ? { certificates: certificatesIn(data) } : {}),
     ...(certificateIDs === undefined ? {} : { certificateIDs }),
     ...(rewritten === undefined ? {} : { rewritten: rewritten.slice(0, 32) }),
+    ...(isOurs && hasRestoredCheckpoint(secret) ? { hasRestoredCheckpoint: true } : {}),
   };
 }
 

@@ -6,7 +6,14 @@ import { isProven, readLedger, unprovenRecord, type Ledger } from '../../machine
 import { controllerOf, isAdopted } from '../../machines/engine/ownership.ts';
 import { isKnown, proofOf, recordProof } from '../../machines/engine/proof.ts';
 import type { Resource } from '../../machines/engine/resource.ts';
-import { childName, type Attempts, type Lookup, type Scope, type UnreadView } from '../../machines/engine/scope.ts';
+import {
+  childName,
+  type Attempts,
+  type Lookup,
+  type Scope,
+  type UnreadView,
+  type SecretView,
+} from '../../machines/engine/scope.ts';
 import { settledIn } from '../../machines/engine/settled.ts';
 import { storedLedger, storedStatus } from '../../machines/engine/status/stored.ts';
 import type { Referrer, World } from '../../machines/engine/world.ts';
@@ -110,6 +117,9 @@ export async function worldFor(
       pods.filter((pod) => Object.entries(labels).every(([name, value]) => pod.metadata.labels?.[name] === value)),
   };
   const sight = { prove: hands.digest, lookup, settings };
+  // A restored checkpoint would roll back the recorded release and volumes, so the status of the same resource replaces it.
+  const isRestored = (place.secret as SecretView | undefined)?.hasRestoredCheckpoint === true;
+  const durable = isRestored && storedLedger(cr)?.owner === cr.metadata.uid ? undefined : place.durable;
   return {
     durable: place.durable,
     lookup,
@@ -117,8 +127,7 @@ export async function worldFor(
     kinds,
     now: clock.now(),
     digest: hands.digest,
-    ledger:
-      memory?.ledger ?? readLedger(place.durable, { ...stored?.checkpoint, completed: settledIn(kind, cr, sight) }),
+    ledger: memory?.ledger ?? readLedger(durable, { ...stored?.checkpoint, completed: settledIn(kind, cr, sight) }),
     stored: storedLedger(cr),
     ran: (object) => {
       const its = kinds.find(({ declaration }) => declaration.kind === object.kind);

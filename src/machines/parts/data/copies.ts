@@ -16,7 +16,11 @@ type Copies<Spec> = Parameters<typeof volumesOf<Spec>>[0] & {
 
 /** The PVCs of a cluster's members, including those that a scale-down has not removed yet. */
 export function memberVolumes<Spec>(part: Copies<Spec>): Child<Spec> {
-  return volumesOf(part, (scope) => claimsNeeded(clusterIn(scope, part.set)));
+  return volumesOf(part, (scope) => {
+    const cluster = clusterIn(scope, part.set);
+    // Stopping a cluster releases its terminating PVCs, so they are observed until the StatefulSet is scaled to 0.
+    return claimsNeeded(cluster) || liveReplicas(cluster);
+  });
 }
 
 /**
@@ -62,7 +66,7 @@ function look<Spec>(scope: Scope<Spec>, part: Copies<Spec>, one: Child<Spec>): F
   // The volume of a removed member is out of date, so it no longer counts as a copy of the data.
   if (liveReplicas(cluster) > 0 && ordinalOf(part, one.id) >= currentSize(cluster) && one.id in scope.record.volumes)
     return { ...found, learned: { volumes: { [one.id]: undefined } } };
-  if (found.reason === 'VolumeTerminating' && hasAnyKnown(scope, part)) {
+  if (found.reason === 'VolumeTerminating' && hasSurvivingCopy(scope, part)) {
     const message = `PersistentVolumeClaim/${one.nameIn(scope)} is being deleted: its member goes on until its Pod ends, and then gets a copy from the others`;
     return { is: 'ready', settled: true, reason: 'Bound', message, by: found.by };
   }
@@ -105,6 +109,12 @@ function hasAnyKnown<Spec>(scope: Scope<Spec>, part: Copies<Spec>): boolean {
   return (
     uids.some(([live, uid]) => live !== undefined && live === uid) || uidAt(scope, part, 0) === recordedOf(scope, part)
   );
+}
+
+/** Returns true if a PVC that holds the data is not being deleted. */
+function hasSurvivingCopy<Spec>(scope: Scope<Spec>, part: Copies<Spec>): boolean {
+  const { claims, holdsData } = clusterIn(scope, part.set);
+  return Array.from({ length: claims() }, (_, ordinal) => holdsData(ordinal)).includes(true);
 }
 
 function ordinalOf<Spec>(part: Copies<Spec>, id: string): number {

@@ -167,6 +167,8 @@ def agree(position):
     # It was with others before, and not the last of them; their number, as it is mounted here, may be a minute old.
     was_with_others = position.get('uuid', nobody) != nobody and not position.get('last')
     sure_at = time.monotonic() + (120 if was_with_others else 0)
+    # A volume that was restored from a snapshot can wrongly claim to be the last, so the other members get time to report.
+    trust_last_at = time.monotonic() + 120
     own = local_cluster(position)
     how_to_discard = f'to overwrite the data on this member, annotate the MariaDB with openstack.k8s.io/discard-cluster-data={own}'
     while not state['leaving']:
@@ -183,7 +185,7 @@ def agree(position):
         incomplete = [name for name, each in table.items() if each.get('incomplete')]
         if running:
             say(f'{OTHER_CLUSTER} ({own}) than the running members ({", ".join(running)}); {how_to_discard}')
-        elif missing and not (position.get('last') and first == me):
+        elif missing and not (position.get('last') and first == me and time.monotonic() >= trust_last_at):
             busy = [name for name in missing if name in peers]
             say(f'waits for {", ".join(missing)}: ' + ('it is being started' if busy else MEMBER_MISSING))
         elif first is None:

@@ -22,7 +22,7 @@ export interface Cluster {
   readonly recorded: number | undefined;
   /** The highest ordinal that has a PVC, plus one. */
   readonly claims: () => number;
-  /** Whether the PVC of this ordinal is recorded as holding the cluster's data. */
+  /** Whether the PVC of this ordinal is recorded as holding the cluster's data, and is not being deleted. */
   readonly holdsData: (ordinal: number) => boolean;
 }
 
@@ -80,7 +80,8 @@ export function countText(count: number): string {
 function mayLeave({ live, pods, holdsData }: Cluster, ordinal: number): boolean {
   const last = memberAt(pods, ordinal);
   // Only a ready member proves that the newest data also exists on another volume.
-  if (holdsData(ordinal) && !pods.some((pod) => pod !== last && answers(pod))) return false;
+  if (holdsData(ordinal) && !pods.some((pod) => pod !== last && answers(pod) && holdsData(ordinalOf(pod))))
+    return false;
   if (last !== undefined && isIdle(last)) return live !== undefined && isSeen(live);
   return isSettled(live, pods, (pod) => pod === last || answers(pod) || isIdle(pod));
 }

@@ -125,7 +125,10 @@ export function clusterIn<Spec>(scope: Scope<Spec>, part: Membered<Spec>): Clust
     leaving,
     recorded: recorded > 0 ? recorded : undefined,
     claims: () => claims().length,
-    holdsData: (ordinal) => Object.values(scope.record.volumes).includes(claims()[ordinal]?.metadata.uid ?? ''),
+    holdsData: (ordinal) => {
+      const { uid = '', deletionTimestamp } = claims()[ordinal]?.metadata ?? {};
+      return deletionTimestamp === undefined && Object.values(scope.record.volumes).includes(uid);
+    },
   };
 }
 

@@ -1,0 +1,96 @@
+import { describe, expect, it } from 'vitest';
+import { conditionOf, isReady, keystoneStack, namespace, readyCloud } from '../../test/support/cloud.ts';
+import type { Manifest, TestCloud } from '../../test/support/cloud.ts';
+import { Builtin, refOf } from '../kube/object.ts';
+
+const galera: Manifest = ['MariaDB', 'mariadb', { galeraEnabled: true, replicas: 3, spread: 'Preferred' }];
+
+async function start(resources: readonly Manifest[]): Promise<TestCloud> {
+  const cloud = await readyCloud(resources);
+  await cloud.start();
+  await cloud.clock.advance(60_000);
+  return cloud;
+}
+
+/** Patches the spec of the resource that is named after its kind, and lets the operator finish. */
+async function patchSpec(cloud: TestCloud, kind: string, spec: object): Promise<void> {
+  await cloud.admin.mergePatch(cloud.typeOf(kind), { namespace, name: kind.toLowerCase() }, { spec });
+  await cloud.clock.advance(600_000);
+}
+
+async function deleteClaims(cloud: TestCloud, ...ordinals: number[]): Promise<void> {
+  for (const ordinal of ordinals)
+    await cloud.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: `data-mariadb-${ordinal}` });
+  await cloud.clock.advance(60_000);
+}
+
+const runningMembers = (cloud: TestCloud): number[] =>
+  [0, 1, 2].filter((ordinal) => cloud.get(Builtin.Pod, `mariadb-${ordinal}`) !== undefined);
+
+describe('a Galera cluster with terminating PVCs', () => {
+  it('stays Ready while one copy of the data is not being deleted', async () => {
+    const cloud = await start([galera]);
+    await deleteClaims(cloud, 0, 1);
+    expect(isReady(cloud.cr('MariaDB', 'mariadb'))).toBe(true);
+  });
+
+  it('reports VolumeTerminating and keeps its Pods if all copies are being deleted', async () => {
+    const cloud = await start([galera]);
+    await deleteClaims(cloud, 0, 1, 2);
+    const ready = conditionOf(cloud.cr('MariaDB', 'mariadb'), 'Ready');
+    expect(ready).toMatchObject({ status: 'False', reason: 'VolumeTerminating' });
+    await patchSpec(cloud, 'MariaDB', { replicas: 0 });
+    expect(runningMembers(cloud)).toEqual([0, 1, 2]);
+  });
+
+  it('does not scale down to a member whose PVC is being deleted', async () => {
+    const cloud = await start([galera]);
+    await deleteClaims(cloud, 0);
+    await patchSpec(cloud, 'MariaDB', { replicas: 1 });
+    expect(runningMembers(cloud)).toEqual([0, 1]);
+  });
+});
+
+it('does not stop a single MariaDB server whose PVC is being deleted', async () => {
+  const cloud = await start([['MariaDB', 'mariadb']]);
+  await deleteClaims(cloud, 0);
+  await patchSpec(cloud, 'MariaDB', { replicas: 0 });
+  expect(runningMembers(cloud)).toEqual([0]);
+});
+
+describe('a restore of older Secrets', () => {
+  /** Returns a function that writes the current data and annotations of the Secrets back. */
+  function saveSecrets(cloud: TestCloud): () => Promise<void> {
+    const secrets = cloud.world.api.store.list(Builtin.Secret, namespace);
+    const saved = structuredClone(secrets.filter(({ metadata }) => metadata.ownerReferences === undefined));
+    return async () => {
+      for (const secret of saved) {
+        const patch = { metadata: { annotations: secret.metadata.annotations }, data: secret['data'] };
+        await cloud.admin.mergePatch(Builtin.Secret, refOf(secret), patch);
+      }
+      await cloud.clock.advance(60_000);
+    };
+  }
+
+  it('does not make the volumes of removed Galera members count as current data', async () => {
+    const cloud = await start([galera]);
+    const restoreSecrets = saveSecrets(cloud);
+    await patchSpec(cloud, 'MariaDB', { replicas: 1 });
+    await patchSpec(cloud, 'MariaDB', { replicas: 0 });
+    await deleteClaims(cloud, 0);
+    await restoreSecrets();
+    await patchSpec(cloud, 'MariaDB', { replicas: 1 });
+    expect(conditionOf(cloud.cr('MariaDB', 'mariadb'), 'Stalled')).toMatchObject({ reason: 'DataReplaced' });
+  });
+
+  it('does not roll back the recorded release of the schema', async () => {
+    const cloud = await start([...keystoneStack.slice(0, -1), ['Keystone', 'keystone', { release: '2025.1' }]]);
+    const restoreSecrets = saveSecrets(cloud);
+    await patchSpec(cloud, 'Keystone', { release: '2026.1' });
+    await patchSpec(cloud, 'Keystone', { release: '2026.2' });
+    await restoreSecrets();
+    expect(isReady(cloud.cr('Keystone', 'keystone'))).toBe(true);
+    await patchSpec(cloud, 'Keystone', { release: '2025.1' });
+    expect(conditionOf(cloud.cr('Keystone', 'keystone'), 'Stalled')).toMatchObject({ reason: 'IncompatibleRelease' });
+  });
+});
