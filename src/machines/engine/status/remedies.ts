@@ -105,14 +105,14 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     about:
       'A DaemonSet Pod does not terminate and blocks the rollout. Its replacement can start only on the same node. If the node is Ready, check the finalizers of the Pod and the kubelet log. If the node is permanently lost, evacuate its instances and delete the Node.',
     commands: ['kubectl get nodes', describe],
-    more: 'configure/nodes.md#unreachable-nodes',
+    more: 'operate/node-maintenance.md',
   },
   NodeUnreachable: {
     isForPeople: true,
     about:
       'A node is unreachable. Rollouts skip it, and it is updated when it returns. If it stays down, evacuate its instances. To remove it permanently, delete the Node.',
     commands: ['kubectl get nodes'],
-    more: 'configure/nodes.md#unreachable-nodes',
+    more: 'operate/node-maintenance.md',
   },
   NetworkLabelMissing: {
     isForPeople: true,
@@ -125,21 +125,21 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     about:
       'A requested rotation has not started, because some Pods could not receive the new credential. It starts automatically when the resources that use the credential are Ready. To start it regardless, repeat the rotate command with --force.',
     commands: ['kubectl openstack why -n $NS'],
-    more: 'configure/nodes.md#rotate-credentials',
+    more: 'secure/rotate-credentials.md',
   },
   TooManyUnreachableNodes: {
     isForPeople: true,
     about:
       'More than half of the nodes are unreachable, so the rollout has stopped. Check whether the change caused this. Restore or delete the nodes, or raise nodeRollout.maxUnavailable above their number.',
     commands: ['kubectl get nodes', edit],
-    more: 'configure/nodes.md#unreachable-nodes',
+    more: 'operate/node-maintenance.md',
   },
   MemberMissing: {
     isForPeople: true,
     about:
       'A member of a database or message broker cluster is unreachable. Restore its node. If the node is permanently lost, delete the Node, and then the PersistentVolumeClaim and Pod of the member. Data that only this member held is lost. Make sure that the node is powered off first, because an unreachable member may still accept writes.',
     commands: ['kubectl get nodes', describe],
-    more: 'configure/high-availability.md#when-they-do-not-come-back',
+    more: 'troubleshooting/clusters.md',
   },
   FailedCreate: {
     isForPeople: true,
@@ -245,7 +245,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     about:
       "The image is not in the operator's list of allowed images. Use an allowed image, or ask the operator's administrator to add this image to `--allowed-images`.",
     commands: [edit],
-    more: 'installation/air-gapped.md',
+    more: 'secure/restrict-images.md',
   },
   ClusteringRequired: {
     isForPeople: true,
@@ -373,7 +373,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     about:
       'The operator lacks RBAC permission to read the Namespace object, so it cannot check whether privileged Pods are allowed there. Grant the permission.',
     commands: ['kubectl apply -f config/namespaced/reader.yaml'],
-    more: 'installation/namespace-scoped.md#what-it-goes-without',
+    more: 'installation/namespace-scoped.md',
   },
 
   // Objects that somebody else writes, too
@@ -382,14 +382,14 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     about:
       'An object with the required name already exists and does not belong to this resource. Inspect the object. Then adopt it, delete it, or use a different name for the resource.',
     commands: ['kubectl openstack adopt -n $NS $RESOURCE'],
-    more: 'concepts/deletion.md#adopting',
+    more: 'operate/adopt.md',
   },
   Overridden: {
     isForPeople: true,
     about:
       'Another controller or an admission policy keeps reverting a field that the operator sets. Set the value from the condition message in the spec, or stop the other controller from changing the field.',
     commands: ['kubectl -n $NS get $OBJECT -o yaml --show-managed-fields'],
-    more: 'installation/air-gapped.md#mirrors',
+    more: 'installation/air-gapped.md',
   },
   TooLarge: {
     isForPeople: true,
