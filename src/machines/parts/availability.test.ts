@@ -57,3 +57,8 @@ it.each([
 ])('gives OVN with the block %o %i members', (block, northboundDBReplicas) => {
   expect(highlyAvailable('OVNNetwork', block, () => undefined)).toMatchObject({ northboundDBReplicas });
 });
+
+it('a highly available control plane keeps the northdReplicas of its spec', () => {
+  expect(highlyAvailable('OVNNetwork', { northdReplicas: 3 }, () => undefined)).toMatchObject({ northdReplicas: 3 });
+  expect(highlyAvailable('OVNNetwork', {}, () => undefined)).toMatchObject({ northdReplicas: 2 });
+});

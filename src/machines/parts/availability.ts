@@ -45,6 +45,7 @@ interface Block {
   readonly replicas?: number;
   readonly northboundDBReplicas?: number;
   readonly southboundDBReplicas?: number;
+  readonly northdReplicas?: number;
   readonly resources?: object;
   readonly tolerations?: readonly { readonly key?: string }[];
 }
@@ -83,7 +84,7 @@ const turns: Readonly<Record<string, Turn>> = {
       enableRaftClustering: true,
       northboundDBReplicas: own.northboundDBReplicas ?? 3,
       southboundDBReplicas: own.southboundDBReplicas ?? 3,
-      northdReplicas: 2,
+      northdReplicas: own.northdReplicas ?? 2,
     }),
     before: () => ({ northboundDBReplicas: 1, southboundDBReplicas: 1 }),
   },

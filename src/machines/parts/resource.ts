@@ -137,6 +137,7 @@ const left: Readonly<Record<string, string>> = {
   replicas: 'How many; left out, 1 to begin with, and then as many as whoever scales the resource says.',
   northboundDBReplicas: members,
   southboundDBReplicas: members,
+  northdReplicas: 'Number of ovn-northd Pods, of which one is active. Defaults to 1, or to 2 with availability HA.',
 };
 
 function leaving(field: z.ZodType, about = ''): z.ZodType {
