@@ -55,7 +55,7 @@ export const barbican = defineKind(
     uses: serviceUses,
     steps: {
       SecretsReady: {
-        about: 'Passwords, the key that seals the stored secrets, and the configuration exist.',
+        about: 'The Secrets with the passwords, the key encryption key (KEK) and the configuration exist.',
         apply: [
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
@@ -82,7 +82,7 @@ export const barbican = defineKind(
         }),
       }),
       Deployed: {
-        about: 'The API runs and answers.',
+        about: 'The Barbican API is running and ready.',
         needs: ['database', 'cache', 'identity'],
         apply: loggedIn<Spec>(
           [applicationCredential],

@@ -110,7 +110,7 @@ export const glance = defineKind(
     uses: serviceUses,
     steps: {
       SecretsReady: {
-        about: 'Passwords and the configuration exist.',
+        about: 'The Secrets with the passwords and the configuration exist.',
         apply: [
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
@@ -123,7 +123,7 @@ export const glance = defineKind(
       DBCreated: databaseStep<Spec>(),
       DBSynced: schemaStep<Spec>(schema),
       Deployed: {
-        about: 'The API runs with its volume and answers.',
+        about: 'The Glance API is running and ready, and its image volume is bound.',
         needs: ['database', 'cache', 'identity'],
         apply: loggedIn<Spec>(
           [applicationCredential],

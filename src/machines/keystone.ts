@@ -136,7 +136,7 @@ export const keystone = defineKind(
     uses: { database: serviceUses.database, cache: serviceUses.cache },
     steps: {
       SecretsReady: {
-        about: 'Passwords, token keys and the configuration exist.',
+        about: 'The Secrets with the passwords, the Fernet keys and the configuration exist.',
         apply: [
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
@@ -171,7 +171,7 @@ export const keystone = defineKind(
       DBCreated: databaseStep<Spec>(),
       DBSynced: schemaStep<Spec>(schema),
       Deployed: {
-        about: 'The API runs and answers.',
+        about: 'The Keystone API is running and ready.',
         needs: ['database', 'cache'],
         apply: onSchema(
           schema,
@@ -188,7 +188,7 @@ export const keystone = defineKind(
         ),
       },
       Bootstrapped: {
-        about: 'The user admin, the catalog entry of identity and the project service exist.',
+        about: 'The admin user, the service project and the catalog endpoints of Keystone exist.',
         needs: ['database'],
         // It loads for as long as the API does, and asks that at its end alone.
         when: { after: 'DBSynced' },

@@ -95,7 +95,7 @@ export const mariadb = defineKind(
     reached: { users: [3306] },
     steps: {
       SecretsReady: {
-        about: 'The root password and the configuration exist.',
+        about: 'The Secrets with the root password, the TLS certificate and the configuration exist.',
         apply: [
           ingressPolicy<Spec>(),
           generated<Spec>({
@@ -110,7 +110,7 @@ export const mariadb = defineKind(
               const name = `data-${scope.name}-${found}`;
               return found === undefined
                 ? undefined
-                : `PersistentVolumeClaim/${name} holds a database that only it opens`;
+                : `the database on PersistentVolumeClaim/${name} was set up with this password`;
             },
           }),
           ...serverCertificate<Spec>(),
@@ -119,7 +119,7 @@ export const mariadb = defineKind(
         ],
       },
       Deployed: {
-        about: 'The server runs with its volume and answers a query.',
+        about: 'MariaDB is running and responds to queries, and its data volumes are bound.',
         apply: [
           service<Spec>({
             id: 'service',

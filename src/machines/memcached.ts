@@ -38,7 +38,7 @@ export const memcached = defineKind(
     reached: { users: [11211] },
     steps: {
       Deployed: {
-        about: 'The server runs and accepts connections.',
+        about: 'Memcached is running and accepts connections.',
         apply: [
           ingressPolicy<Spec>(),
           service<Spec>({ id: 'service', suffix: '', to: 'server', ports: { memcached: 11211 } }),

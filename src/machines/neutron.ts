@@ -141,7 +141,7 @@ export const neutron = defineKind(
     },
     steps: {
       SecretsReady: {
-        about: 'Passwords, the secret of the metadata agent and the configuration exist.',
+        about: 'The Secrets with the passwords, the metadata proxy secret and the configuration exist.',
         apply: [
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
@@ -164,7 +164,7 @@ export const neutron = defineKind(
       DBCreated: databaseStep<Spec>(),
       DBSynced: schemaStep<Spec>(schema),
       OVNSynced: {
-        about: 'OVN has the networks of this database.',
+        about: 'The OVN northbound database is synchronized with the Neutron database.',
         needs: ['database', 'network'],
         apply: [
           networksJob<Spec>((scope) => ({
@@ -177,7 +177,7 @@ export const neutron = defineKind(
         ],
       },
       Deployed: {
-        about: 'The API answers, and its workers run.',
+        about: 'The Neutron API and its background workers are running and ready.',
         needs: ['database', 'cache', 'identity', 'messaging', 'network'],
         apply: loggedIn(
           credentials,
@@ -276,7 +276,7 @@ function missingNetwork(scope: Scope<Spec>): Unknown | undefined {
   const { northboundDBAddresses, southboundDBAddresses } = networkOf(scope);
   if (northboundDBAddresses !== undefined && southboundDBAddresses !== undefined) return undefined;
   const { kind, name, object } = scope.peer('network');
-  const message = `${kind}/${name} ${object === undefined ? 'does not exist' : 'does not say yet where its databases are'}`;
+  const message = `${kind}/${name} ${object === undefined ? 'does not exist' : 'has not reported the addresses of its databases yet'}`;
   return { unknown: { reason: 'DependencyNotReady', message, by: { kind, name } } };
 }
 

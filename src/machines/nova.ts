@@ -169,7 +169,7 @@ export const nova = defineKind(
     reached: { anybody: [ports.api, tlsPort(ports.api), vncPort], nodes: [ports.metadata, tlsPort(ports.metadata)] },
     steps: {
       SecretsReady: {
-        about: 'Passwords and the configuration exist.',
+        about: 'The Secrets with the passwords and the configuration exist.',
         apply: [
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
@@ -196,12 +196,12 @@ export const nova = defineKind(
         counts: (scope) => Object.fromEntries(Object.entries(controls).map(([id, name]) => [id, imageOf(scope, name)])),
       }),
       CellReady: {
-        about: 'The cell is known to Nova’s API.',
+        about: 'The cell is registered in the Nova API database.',
         needs: ['database'],
         apply: [cellSetup],
       },
       Deployed: {
-        about: 'The APIs answer, and scheduler and conductor are connected.',
+        about: 'The Nova APIs, the scheduler and the conductor are running and ready.',
         needs: ['database', 'cache', 'identity', 'messaging'],
         apply: [
           service<Spec>({
@@ -223,7 +223,7 @@ export const nova = defineKind(
       },
       Bootstrapped: catalogStep<Spec>(entry),
       ComputesReady: {
-        about: 'Every compute is known to its cell, and the data is that of the image.',
+        about: 'All compute hosts are mapped to the cell, and the online data migrations have completed.',
         needs: ['database', 'identity', 'messaging', 'placement'],
         apply: [
           ...onlineMigrations<Spec>(upgrade),
@@ -263,8 +263,8 @@ export const nova = defineKind(
 
 const computesAvailable = counted<Spec>({
   type: 'ComputesAvailable',
-  many: 'computes',
-  without: 'no server can be started',
+  many: 'compute hosts',
+  without: 'Instances cannot be started',
   child: (scope) => (pretends(scope) ? compute : onNodes),
   unusable: computesWithoutNetwork,
 });
@@ -288,7 +288,12 @@ function pretends(scope: Scope<Spec>): boolean {
 
 function unlessPretends(scope: Scope<Spec>, wanted: boolean) {
   if (pretends(scope) === wanted) return undefined;
-  return { reason: 'NotNeeded', message: wanted ? 'no compute pretends' : 'every compute pretends' };
+  return {
+    reason: 'NotNeeded',
+    message: wanted
+      ? 'Simulated compute hosts are not needed, because spec.virtType is not fake'
+      : 'Compute Pods on nodes are not needed, because spec.virtType is fake',
+  };
 }
 
 /** Names of the computes, as Nova knows them. */

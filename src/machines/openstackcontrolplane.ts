@@ -351,14 +351,17 @@ export const openStackControlPlane = defineKind(
     version: 1,
     steps: {
       InfrastructureReady: phase(
-        'MariaDB, RabbitMQ, Memcached and OVN have been Ready.',
+        'MariaDB, RabbitMQ, Memcached and OVN have each become Ready at least once.',
         phases.Infrastructure,
         authority,
       ),
-      IdentityReady: phase('Keystone has been Ready.', phases.Identity),
-      CoreServicesReady: phase('Glance, Placement, Neutron and Nova have been Ready.', phases.CoreServices),
+      IdentityReady: phase('Keystone has become Ready at least once.', phases.Identity),
+      CoreServicesReady: phase(
+        'Glance, Placement, Neutron and Nova have each become Ready at least once.',
+        phases.CoreServices,
+      ),
       PublicEndpointsReady: {
-        about: 'Users outside of the cluster are let in to the APIs, where that is asked for.',
+        about: 'The APIs are exposed outside the cluster, if spec.endpoints.public is set.',
         when: 'at once',
         apply: [...publicChildren(apis), ...backendChildren(apis)],
       },

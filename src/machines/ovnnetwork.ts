@@ -140,8 +140,8 @@ const ovnController = (): Child<Spec> => onNodes.find(({ id }) => id === 'contro
 
 const chassisAvailable = counted<Spec>({
   type: 'ChassisAvailable',
-  many: 'chassis',
-  without: 'no node carries the networks of servers',
+  many: 'OVN chassis',
+  without: 'Instance networking is unavailable',
   child: ovnController,
 });
 
@@ -203,7 +203,7 @@ export const ovnNetwork = defineKind(
     reached: { users: [north.port, south.port], others: { Nova: [south.port] }, nodes: [south.port] },
     steps: {
       Deployed: {
-        about: 'Both databases listen, and northd is active.',
+        about: 'The OVN northbound and southbound databases accept connections, and ovn-northd is connected to both.',
         apply: [
           ingressPolicy<Spec>(),
           ...transportSecrets<Spec>(() => true),
@@ -390,5 +390,5 @@ function addressOf(scope: Scope<Spec>, { id, port, replicas }: Side): string | u
 function unaddressed(scope: Scope<Spec>, side: Side): Unknown | undefined {
   if (addressOf(scope, side) !== undefined) return undefined;
   const by = { kind: 'Service', name: childName(scope, `${side.id}-0`) };
-  return { unknown: { reason: 'NoAddress', message: `Service/${by.name} has no address yet`, by } };
+  return { unknown: { reason: 'NoAddress', message: `Service/${by.name} has no cluster IP yet`, by } };
 }

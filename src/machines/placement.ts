@@ -55,7 +55,7 @@ export const placement = defineKind(
     uses: serviceUses,
     steps: {
       SecretsReady: {
-        about: 'Passwords and the configuration exist.',
+        about: 'The Secrets with the passwords and the configuration exist.',
         apply: [
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
@@ -76,7 +76,7 @@ export const placement = defineKind(
         }),
       }),
       Deployed: {
-        about: 'The API runs and answers.',
+        about: 'The Placement API is running and ready.',
         needs: ['database', 'cache', 'identity'],
         apply: loggedIn<Spec>(
           [applicationCredential],

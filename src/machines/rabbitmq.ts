@@ -97,7 +97,7 @@ export const rabbitmq = defineKind(
     reached: { users: [amqpPort, amqpsPort, managementPort], nodes: [amqpPort, amqpsPort] },
     steps: {
       SecretsReady: {
-        about: 'User, password, cookie and the configuration exist.',
+        about: 'The Secrets with the credentials, the Erlang cookie, the TLS certificate and the configuration exist.',
         apply: [
           ingressPolicy<Spec>(),
           generated<Spec>({
@@ -106,7 +106,9 @@ export const rabbitmq = defineKind(
             irreplaceable: (scope) => {
               const name = claimOf(scope);
               const claim = scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name });
-              return claim === undefined ? undefined : `PersistentVolumeClaim/${name} holds a broker made with it`;
+              return claim === undefined
+                ? undefined
+                : `the RabbitMQ data on PersistentVolumeClaim/${name} was created with these credentials`;
             },
             rotate: { as: 'password', restarts: 'dependents', keys: ['password'] },
           }),
@@ -116,7 +118,7 @@ export const rabbitmq = defineKind(
         ],
       },
       Deployed: {
-        about: 'The broker runs with its volume and says that it works.',
+        about: 'RabbitMQ is running and accepts messages, and its data volumes are bound.',
         apply: [
           service<Spec>({
             id: 'service',
@@ -201,7 +203,7 @@ exec 4<>/dev/tcp/127.0.0.1/15692
 printf 'GET /metrics HTTP/1.0\\r\\n\\r\\n' >&4
 alarms=$(timeout 4 grep -oE '^rabbitmq_alarms_[a-z_]+ 1' <&4 || [ $? = 1 ])
 if [ -n "$alarms" ]; then
-  echo "the broker takes no messages until there is room: $alarms"
+  echo "RabbitMQ is blocking publishers because of a resource alarm: $alarms"
   exit 1
 fi
 ${roomAt('/var/lib/rabbitmq')}`,

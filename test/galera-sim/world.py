@@ -211,7 +211,7 @@ class World:
             all(server and server.can_write() and server.state == '4' and server.view is servers[0].view for server in servers)
             and len(servers[0].view.members) == self.count
             and sum(pod.is_writer() for pod in self.pods) == 1
-            and all(pod.files.texts.get('/run/mysqld/state') == 'able' for pod in self.pods if pod.name in self.wanted())
+            and all(pod.files.texts.get('/run/mysqld/state') == 'Ready' for pod in self.pods if pod.name in self.wanted())
         )
 
     def wait(self, seconds):

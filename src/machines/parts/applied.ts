@@ -80,7 +80,7 @@ function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>)
       is: 'absent',
       settled: false,
       reason: 'Absent',
-      message: `${by.kind}/${name} is not there yet`,
+      message: `${by.kind}/${name} does not exist yet`,
       by,
       due: { verb: 'create', type: part.type, object: written, again: part.id in scope.record.completed, ...files },
     };
@@ -102,7 +102,7 @@ function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>)
   if (difference === undefined || judged.due !== undefined) return { by, ...judged, ...restoration };
   const uid = live.metadata.uid ?? '';
   if (live['immutable'] === true) {
-    const because = `${difference.why}, and somebody has made it immutable: it is made anew`;
+    const because = `${difference.why}. The object is marked immutable, so the operator recreates it`;
     return { by, ...judged, due: deletionOf(part.type, live, 'Background', because) };
   }
   const due: Due = { verb: 'apply', type: part.type, object: written, uid, ...difference, ...files };
@@ -115,7 +115,7 @@ function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>)
 
 /** It may be installed at any time, and nothing else tells of it. */
 function unknownKind({ kind, group, version }: ResourceType, by: Finding['by'], now: number): Finding {
-  const message = `the cluster does not know ${kind} of ${group}/${version}`;
+  const message = `The CRD for ${kind} (${group}/${version}) is not installed in the cluster`;
   return { is: 'blocked', settled: false, reason: 'CRDNotInstalled', message, by, stalled: true, wakeAt: now + 30_000 };
 }
 
@@ -175,13 +175,13 @@ interface Difference {
 export function differenceIn(live: object, wanted: KubeObject): Difference | undefined {
   const found = firstDifference(withoutStatus(wanted), live);
   if (found === undefined) return undefined;
-  if (found.path.includes(Annotation.applied)) return { cause: 'desiredState', why: 'what is wanted has changed' };
+  if (found.path.includes(Annotation.applied)) return { cause: 'desiredState', why: 'the desired state has changed' };
   if (found.path.includes(Annotation.proof))
-    return { cause: 'ownershipMetadata', why: 'it bears no proof of this operator yet' };
+    return { cause: 'ownershipMetadata', why: 'adding the ownership signature of this operator' };
   if (Object.keys(keptByOthers).some((name) => found.path.endsWith(name)))
-    return { cause: 'ownershipMetadata', why: 'other tools might delete it' };
+    return { cause: 'ownershipMetadata', why: 'adding annotations that prevent pruning by Argo CD and Flux' };
   return {
-    why: `${found.path} was ${found.found}, wanted ${found.wanted}`,
+    why: `${found.path} was ${found.found} instead of the desired value ${found.wanted}`,
     fields: differentPaths(withoutStatus(wanted), live),
   };
 }

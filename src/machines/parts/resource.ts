@@ -35,7 +35,7 @@ export function resource<Spec>(part: ResourcePart<Spec>): Child<Spec> {
   });
   const wanted = optional(child, (scope) => {
     if (part.spec(scope) !== undefined) return undefined;
-    return { reason: 'NotNeeded', message: `no ${part.kind.declaration.kind} is asked for` };
+    return { reason: 'NotNeeded', message: `The spec does not enable ${part.kind.declaration.kind}` };
   });
   return {
     ...wanted,

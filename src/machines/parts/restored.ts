@@ -61,9 +61,9 @@ export function restored<Spec>(
     patch,
     fields,
     repairs: true,
-    why: `${what}: taken away`,
+    why: `reverting changes made by another client (${what})`,
   } as const;
-  return inTurn(scope, live, due, `${what}: somebody has put it back`);
+  return inTurn(scope, live, due, `another client repeated a change that the operator had reverted (${what})`);
 }
 
 /**
@@ -72,7 +72,7 @@ export function restored<Spec>(
  */
 export function broughtBack<Spec>(scope: Scope<Spec>, live: KubeObject, due: Repair, instead = ''): Partial<Finding> {
   if (due.cause !== undefined) return { due };
-  const what = `${due.why}; it was brought back, and an admission policy or somebody has changed it again${instead}`;
+  const what = `${due.why}. The operator reverted this change, but an admission policy or another client repeated it${instead}`;
   return inTurn(scope, live, due, what);
 }
 
@@ -98,8 +98,8 @@ function inTurn<Spec>(scope: Scope<Spec>, live: KubeObject, due: Repair, what: s
       is: 'progressing',
       reason: 'Overridden',
       message:
-        `${live.kind}/${live.metadata.name}: ${what}; to see who: kubectl get -n ${name} -o yaml --show-managed-fields; ` +
-        `the next try is at ${new Date(next).toISOString()}`,
+        `${live.kind}/${live.metadata.name}: ${what}. To identify the client, run 'kubectl get -n ${name} -o yaml --show-managed-fields'. ` +
+        `The operator reverts the change again at ${new Date(next).toISOString()}`,
       troubled: true,
       ...(times >= stalledFrom ? { stalled: true } : {}),
       wakeAt: next,

@@ -26,7 +26,7 @@ export function forEach<Spec>(part: {
       const left = [...new Set(there)].filter((name) => !names.includes(name)).sort();
       const notWanted = (name: string) => () => ({
         reason: 'NotNeeded',
-        message: `the spec names no '${name}' any more`,
+        message: `The spec no longer lists '${name}'`,
       });
       return [...names.map(childFor), ...left.map((name) => optional(childFor(name), notWanted(name)))];
     },

@@ -22,7 +22,13 @@ export const applicationCredential: Credential<Privileged> = {
     const { password: login = '', ...entry } = jobs['endpoint-create'] ?? {};
     if (hasUser(scope, keystone)) return { ...entry, login, data: jobOutputs['endpoint-create'] ?? '' };
     const by = { kind: 'Job', name: childName(scope, 'endpoint-create') };
-    return { blocked: { reason: 'Waiting', message: `the application credential waits for Job/${by.name}`, by } };
+    return {
+      blocked: {
+        reason: 'Waiting',
+        message: `The application credential cannot be created until Job/${by.name} has completed`,
+        by,
+      },
+    };
   },
   program: (scope, verb) => ({
     image: imageOfPeer(scope, 'identity', 'keystone'),
@@ -68,7 +74,7 @@ def grant():
         except exceptions.Unauthorized:
             keystone.request("DELETE", f"{path}/{there[name]}")
     keystone.request("POST", path, application_credential={"name": name, "secret": secret})
-    print("granted", name)
+    print("Created application credential", name)
 
 
 def revoke():
@@ -76,7 +82,7 @@ def revoke():
         # Whatever else the user has, a person made.
         if other != name and other.startswith("openstack-operator-"):
             keystone.request("DELETE", f"{path}/{id}")
-            print("revoked", other)
+            print("Deleted application credential", other)
 
 
 {"grant": grant, "revoke": revoke, "remove": revoke}[sys.argv[1]]()

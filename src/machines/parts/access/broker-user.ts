@@ -49,7 +49,7 @@ export function brokerUser(...roles: readonly Role[]): Credential<MessagingSpec>
     unless: (scope) => {
       const { kind, name, object } = scope.peer('messaging');
       if (object === undefined || hasLeastPrivilege(object['spec'])) return undefined;
-      const message = `${kind}/${name} takes no users of services: write leastPrivilege: true there, too`;
+      const message = `${kind}/${name} does not allow per-service users. Set spec.leastPrivilege: true on that resource as well`;
       return { reason: 'DependencyNotReady', message, by: { kind, name } };
     },
     at: (scope) => {
@@ -71,11 +71,12 @@ export function brokerUserRemoval(): Child<MessagingSpec> {
     program: (scope) => ({ name: 'remove', ...program(scope, 'remove', []) }),
   });
   const look = (scope: Scope<MessagingSpec>) =>
-    skipped(scope, { peer: 'messaging', made, what: 'its users of the broker were not removed' }) ?? child.look(scope);
+    skipped(scope, { peer: 'messaging', made, what: 'The RabbitMQ users of the service were not removed' }) ??
+    child.look(scope);
   return optional({ ...child, undoes: made, look }, (scope) =>
     scope.uses('messaging') && scope.record.jobs[made] !== undefined
       ? undefined
-      : { reason: 'NotNeeded', message: 'the service has no RabbitMQ users to remove' },
+      : { reason: 'NotNeeded', message: 'The service has no RabbitMQ users to remove' },
   );
 }
 
@@ -141,12 +142,12 @@ if verb == "grant":
         ask("PUT", "users", user["name"], password=read(user["key"]), tags="")
         for kind, rights in user["rights"].items():
             ask("PUT", kind, vhost, user["name"], **rights)
-        print("granted", user["name"])
+        print("Configured RabbitMQ user", user["name"])
 else:
     for other in {each["name"] for each in ask("GET", "users")} - {user["name"] for user in users}:
         if other.startswith(os.environ["PREFIX"]):
             ask("DELETE", "users", other)
-            print("revoked", other)
+            print("Deleted RabbitMQ user", other)
 if verb == "remove" and vhost != "/":
     ask("DELETE", "vhosts", vhost)
 `;

@@ -31,7 +31,14 @@ export function observeRemovedSecret<Spec>(scope: Scope<Spec>, id: string): Pick
   }
   const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: childName(scope, id) });
   if (live !== undefined && live.metadata.deletionTimestamp === undefined && hasOwnSecret(scope, id))
-    return { due: deletionOf(Builtin.Secret, live, 'Background', 'its credential has been revoked') };
+    return {
+      due: deletionOf(
+        Builtin.Secret,
+        live,
+        'Background',
+        'deleting the Secret because its credential has been revoked',
+      ),
+    };
   const ownDigests = Object.keys(digests).filter((path) => path.startsWith(`${id}/`));
   return {
     learned: { jobs: { [grant]: undefined }, digests: Object.fromEntries(ownDigests.map((path) => [path, undefined])) },

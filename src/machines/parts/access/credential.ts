@@ -113,7 +113,7 @@ function jobFor<Spec>({ id, keys, isWanted, issuer, unless, at, program }: Crede
   return optional(child, (scope) =>
     isWanted(scope.cr.spec) || isRemoving(scope)
       ? undefined
-      : { reason: 'NotNeeded', message: `no ${id} is asked for` },
+      : { reason: 'NotNeeded', message: `The spec does not require the credential '${id}'` },
   );
 }
 
@@ -126,7 +126,7 @@ function heldFor<Spec>(open: (scope: Scope<Spec>) => Finding['by'] | undefined, 
       const { due, ...rest } = found;
       const other = due?.verb === 'create' || due?.verb === 'apply' ? open(scope) : undefined;
       if (other === undefined) return found;
-      const message = `${child.type.kind}/${child.nameIn(scope)} waits for ${other.kind}/${other.name}`;
+      const message = `${child.type.kind}/${child.nameIn(scope)} is waiting for ${other.kind}/${other.name}`;
       return { ...rest, is: 'absent', reason: 'Waiting', message };
     },
   };

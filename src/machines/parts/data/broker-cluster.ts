@@ -33,7 +33,7 @@ export const brokerSecrets: readonly Child<Brokers>[] = [
     id: 'members',
     of: brokers,
     isCluster: isBrokerCluster,
-    alone: { reason: 'NotNeeded', message: 'there is one broker, and no cluster' },
+    alone: { reason: 'NotNeeded', message: 'RabbitMQ clustering is disabled' },
   }),
 ];
 
@@ -102,7 +102,7 @@ export function brokerFiles(): Files {
 const joining = '/var/lib/rabbitmq/joining';
 
 /** For a probe. A new member listens before any queue is on it: if the next one were taken away then, queues would have no majority. */
-export const hasQueues = `if [ -e ${joining} ]; then echo 'gets a copy of each queue'; exit 1; fi\n`;
+export const hasQueues = `if [ -e ${joining} ]; then echo 'This member is joining the cluster and replicating the quorum queues'; exit 1; fi\n`;
 
 /**
  * The list of members is read by those that have no data yet. One that has lost its volume is a stranger to the others by

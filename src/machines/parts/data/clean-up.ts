@@ -28,13 +28,15 @@ export function skipped<Spec>(
     const finding = { is: 'ready', settled: true, reason: 'Skipped', message, by: { kind, name } } as const;
     return isSilent ? finding : { ...finding, notes: [{ type: 'Warning', reason: 'CleanUpSkipped', message }] };
   };
-  if (scope.record.jobs[part.made] === undefined) return skip('it was never made', true);
+  if (scope.record.jobs[part.made] === undefined) return skip('the Job that sets this up never completed', true);
   if (scope.namespaceTerminating) return skip('the namespace is being deleted');
-  if (object === undefined) return skip(`${kind}/${name} is gone`);
+  if (object === undefined) return skip(`${kind}/${name} no longer exists`);
   // Whatever we make for it the garbage collector deletes at once, and we would make it again, without end.
   if (scope.cr.metadata.finalizers?.includes('foregroundDeletion') === true)
-    return skip(`${scope.kind}/${scope.name} is deleted in the foreground, which takes every Job of it away`);
+    return skip(
+      `${scope.kind}/${scope.name} was deleted with --cascade=foreground, so Kubernetes would immediately delete the cleanup Job`,
+    );
   const config = childName(scope, 'config');
-  if (!hasOwnSecret(scope, 'config')) return skip(`Secret/${config}, which says how, is gone`);
+  if (!hasOwnSecret(scope, 'config')) return skip(`Secret/${config}, which the cleanup Job requires, no longer exists`);
   return undefined;
 }

@@ -32,7 +32,7 @@ export function configFiles<Spec>(part: {
       const missing = refs.find((ref) => secretDigest(scope, ref) === undefined || isDamagedPem(scope, ref));
       if (missing !== undefined) {
         const by = { kind: 'Secret', name: missing.secret };
-        const message = `${self.type.kind}/${self.nameIn(scope)} needs the key '${missing.key}' of Secret/${missing.secret}`;
+        const message = `${self.type.kind}/${self.nameIn(scope)} is waiting for a valid key '${missing.key}' in Secret/${missing.secret}`;
         return { blocked: { reason: 'SecretNotReady', message, by } };
       }
       return {
@@ -49,8 +49,10 @@ export function configFiles<Spec>(part: {
         Object.entries((live as SecretView).digests).filter(([key]) => key in files === isOwn),
       ) as [[string, string][], [string, string][]];
       const found = contentDigest(scope, { digests: Object.fromEntries(own) });
-      const message = `Secret/${name} holds the configuration`;
-      const as = isSameTerm(written, found) ? {} : { differs: 'its data was changed by somebody else' };
+      const message = `Secret/${name} contains the configuration files`;
+      const as = isSameTerm(written, found)
+        ? {}
+        : { differs: 'restoring the configuration files, which another client modified' };
       const additions = {
         found: more.map(([key]) => `the key '${key}' was added`),
         fields: more.map(([key]) => `data.${key}`),

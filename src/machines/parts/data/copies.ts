@@ -45,7 +45,7 @@ export function unlessOfCluster<Spec>(
   // Without a checkpoint, the PVCs of the other members identify a cluster.
   const hasOtherClaims = claimsOf(scope, part.of(scope)).length > 1;
   if (scope.record.volumes[`${part.id}-0`] === undefined && !hasOtherClaims) return undefined;
-  const message = `the data of ${scope.kind}/${scope.name} is that of a cluster, which stays one; write ${by}`;
+  const message = `${scope.kind}/${scope.name} has the data of a cluster, which cannot be converted to a standalone server. Set spec.${by}`;
   const who = { kind: scope.kind, name: scope.name };
   return { unknown: { stalled: true, reason: 'ClusteringRequired', message, by: who } };
 }
@@ -67,7 +67,7 @@ function look<Spec>(scope: Scope<Spec>, part: Copies<Spec>, one: Child<Spec>): F
   if (liveReplicas(cluster) > 0 && ordinalOf(part, one.id) >= currentSize(cluster) && one.id in scope.record.volumes)
     return { ...found, learned: { volumes: { [one.id]: undefined } } };
   if (found.reason === 'VolumeTerminating' && hasSurvivingCopy(scope, part)) {
-    const message = `PersistentVolumeClaim/${one.nameIn(scope)} is being deleted: its member goes on until its Pod ends, and then gets a copy from the others`;
+    const message = `PersistentVolumeClaim/${one.nameIn(scope)} is being deleted. The cluster member keeps running until its Pod is deleted, and then copies the data from the other members`;
     return { is: 'ready', settled: true, reason: 'Bound', message, by: found.by };
   }
   const uid = found.learned?.volumes?.[one.id];
@@ -92,7 +92,7 @@ function look<Spec>(scope: Scope<Spec>, part: Copies<Spec>, one: Child<Spec>): F
   // mutation-site: loss-of-all-volumes-ignored
   if (!isThere || !hasAnswered(scope, part, one)) return { ...judged, learned: { ...judged.learned, volumes } };
   if (before === undefined) return judged;
-  const message = `${at} is a new volume (${uid}): its member gets a copy from the others`;
+  const message = `${at} is a new volume (${uid}). Its cluster member copies the data from the other members`;
   return { ...judged, notes: [...(judged.notes ?? []), { type: 'Normal', reason: 'VolumeReplaced', message }] };
 }
 

@@ -79,14 +79,20 @@ export function trustedIdentity<Spec>(scope: Scope<Spec>): string | Blocked {
   const by = { kind: peer.kind, name: peer.name };
   const now = identityOf(scope);
   if (now === undefined) {
-    return { blocked: { reason: 'DependencyNotReady', message: `${peer.kind}/${peer.name} has no data yet`, by } };
+    return {
+      blocked: {
+        reason: 'DependencyNotReady',
+        message: `${peer.kind}/${peer.name} has not reported its data volume yet`,
+        by,
+      },
+    };
   }
   const { dataID } = scope.record;
   if (dataID !== undefined && dataID !== now) {
     const message =
-      `the data of this resource (${dataID}) is not on ${peer.kind}/${peer.name}, which has other data (${now}); if it is on ` +
-      `another ${peer.kind}, name that one; otherwise restore it, then annotate the ${peer.kind} with ` +
-      `openstack.k8s.io/accept-data: ${now}=restored, or ${now}=empty to begin anew`;
+      `The database of this resource was on volume ${dataID}, but ${peer.kind}/${peer.name} now has volume ${now}. If the database is on ` +
+      `another ${peer.kind}, reference that one. Otherwise, restore a backup and annotate the ${peer.kind} with ` +
+      `openstack.k8s.io/accept-data=${now}=restored. To start with an empty database instead, use the value ${now}=empty`;
     return { blocked: { stalled: true, reason: 'DataReplaced', message, by } };
   }
   return now;
@@ -97,7 +103,7 @@ export function trustedIdentity<Spec>(scope: Scope<Spec>): string | Blocked {
  * running API. For `irreplaceable`.
  */
 export function databaseMade<Spec>(scope: Scope<Spec>): string | undefined {
-  if (Object.keys(scope.record.jobs).length > 0) return 'the database was made with it';
+  if (Object.keys(scope.record.jobs).length > 0) return 'the existing database depends on it';
   const built = [
     [Builtin.Job, 'db-sync'],
     [Builtin.Job, 'bootstrap'],
@@ -107,7 +113,7 @@ export function databaseMade<Spec>(scope: Scope<Spec>): string | undefined {
     const name = childName(scope, suffix);
     // What is somebody else's was not made with it.
     if (hasOwn(scope, { id: suffix, type, holds: 'nothing', name })) {
-      return `${type.kind}/${name} was made with it`;
+      return `${type.kind}/${name} has already used it`;
     }
   }
   return undefined;
@@ -228,7 +234,7 @@ export function dropJob<Spec extends DatabaseSpec>(): Child<Spec> {
     ...child,
     undoes: 'db-create',
     look: (scope) =>
-      skipped(scope, { peer: 'database', made: 'db-create', what: 'the database was not dropped' }) ??
+      skipped(scope, { peer: 'database', made: 'db-create', what: 'The database was not dropped' }) ??
       child.look(scope),
   };
 }

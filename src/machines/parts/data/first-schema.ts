@@ -36,7 +36,7 @@ with engine.connect() as connection:
                 f"CONSTRAINT alembic_version_pkc PRIMARY KEY (version_num)) COMMENT = '{mark}'"
             )
         elif found.pop("alembic_version", None) == mark:
-            print(f"the first schema of {name} was broken off, and is made from the beginning", flush=True)
+            print(f"The initial schema migration of database {name} was interrupted. Dropping its tables and starting again.", flush=True)
             for table in found:
                 connection.exec_driver_sql(f"DROP TABLE \`{name}\`.\`{table}\`")
             connection.exec_driver_sql(f"DELETE FROM \`{name}\`.alembic_version")
@@ -59,7 +59,7 @@ with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
         is_newer = is_newer or "Can't locate revision" in line
 if running.returncode != 0:
     if is_newer:
-        print("nothing was changed: this database is of a later release than these programs; name that release, or put back a copy of this one")
+        print("The database schema belongs to a newer release than this image, and was not changed. Set spec.release to the newer release, or restore a backup taken on the release of this image.")
     sys.exit(running.returncode)
 with engine.connect() as connection:
     for name in unfinished:

@@ -19,15 +19,15 @@ told, said = '/run/mysqld/state', None
 pool = concurrent.futures.ThreadPoolExecutor(8)
 
 # Status messages. test/e2e/ha/galera.test.ts looks them up by name.
-MEMBER_MISSING = 'without it nobody knows who has the newest data'
-NO_QUORUM = 'is cut off from most of the others'
-RECEIVING_SST = 'gets a copy of all data from another member'
-OTHER_CLUSTER = 'has the data of a different Galera cluster'
-NO_COMPLETE_COPY = 'no member has a complete copy of the data'
+MEMBER_MISSING = 'all members must be reachable to determine which one has the newest data'
+NO_QUORUM = 'No quorum: this member cannot reach a majority of the Galera cluster'
+RECEIVING_SST = 'Receiving a full copy of the data (SST) from another member'
+OTHER_CLUSTER = 'This member has the data of a different Galera cluster'
+NO_COMPLETE_COPY = 'No Galera member has a complete copy of the data'
 
 
 def say(sentence):
-    """For people and for the probes, which want to read able."""
+    """For people and for the probes, which succeed only if the status is Ready."""
     global said
     if sentence == said:
         return
@@ -35,7 +35,7 @@ def say(sentence):
     with open(f'{told}.new', 'w') as new:
         new.write(sentence)
     os.rename(f'{told}.new', told)
-    print(f'member: {sentence}', flush=True)
+    print(f'galera-agent: {sentence}', flush=True)
 
 
 class Answers(http.server.BaseHTTPRequestHandler):
@@ -170,7 +170,7 @@ def agree(position):
     # A volume that was restored from a snapshot can wrongly claim to be the last, so the other members get time to report.
     trust_last_at = time.monotonic() + 120
     own = local_cluster(position)
-    how_to_discard = f'to overwrite the data on this member, annotate the MariaDB with openstack.k8s.io/discard-cluster-data={own}'
+    how_to_discard = f'To overwrite the data on this member, annotate the MariaDB with openstack.k8s.io/discard-cluster-data={own}'
     while not state['leaving']:
         position['discarded'] = own == read_optional(f'{etc}-members/discard').strip()
         look()
@@ -184,21 +184,21 @@ def agree(position):
         first = newest(without_discarded(table))
         incomplete = [name for name, each in table.items() if each.get('incomplete')]
         if running:
-            say(f'{OTHER_CLUSTER} ({own}) than the running members ({", ".join(running)}); {how_to_discard}')
+            say(f'{OTHER_CLUSTER} ({own}) than the running members ({", ".join(running)}). {how_to_discard}')
         elif missing and not (position.get('last') and first == me and time.monotonic() >= trust_last_at):
             busy = [name for name in missing if name in peers]
-            say(f'waits for {", ".join(missing)}: ' + ('it is being started' if busy else MEMBER_MISSING))
+            say(f'Waiting for {", ".join(missing)}: ' + ('startup is in progress' if busy else MEMBER_MISSING))
         elif first is None:
             histories = {name: each.get('uuid', 'unreadable') for name, each in table.items() if each['seqno'] is not None}
-            say(f'the members have the data of different clusters: {json.dumps(histories, sort_keys=True)}' + (f'; {how_to_discard}' if own else ''))
+            say(f'The members have the data of different Galera clusters: {json.dumps(histories, sort_keys=True)}' + (f'. {how_to_discard}' if own else ''))
         elif table[first]['seqno'] is None and incomplete:
-            say(f'{NO_COMPLETE_COPY}; to start with an empty database, delete the PVC and the Pod of {", ".join(sorted(incomplete))}')
+            say(f'{NO_COMPLETE_COPY}. To start with an empty database, delete the PVC and the Pod of {", ".join(sorted(incomplete))}')
         elif first == me and len(names) == 1 and time.monotonic() < sure_at:
-            say('waits two minutes for others to tell of themselves: it was not the last to leave')
+            say('Waiting up to two minutes for other members, which may have newer data because this member was not the last to shut down')
         elif first == me:
             return 'begin'
         else:
-            say(f'waits for {first}, which has the newest data and begins')
+            say(f'Waiting for {first}, which has the newest data, to bootstrap the Galera cluster')
         time.sleep(1)
     return None
 
@@ -319,12 +319,12 @@ def run(part, position):
         is_primary = judge(rows)
         was_able |= state['able']
         if state['able']:
-            say('able')
+            say('Ready')
         elif rows is None:
             is_empty = part == 'join' and position['seqno'] is None
-            say('does not answer' if was_able else RECEIVING_SST if is_empty else 'starts')
+            say('MariaDB is not responding' if was_able else RECEIVING_SST if is_empty else 'MariaDB is starting')
         else:
-            say('is being brought up to date' if is_primary or ['wsrep_local_state', '1'] in rows else NO_QUORUM)
+            say('Synchronizing with the other Galera members' if is_primary or ['wsrep_local_state', '1'] in rows else NO_QUORUM)
         if not state['writer'] and rows is not None:
             end_sessions(session)
         silent = silent + 1 if rows is None and was_able else 0
@@ -366,12 +366,12 @@ if __name__ == '__main__':
     threading.Thread(target=watch, daemon=True).start()
     failures = 0
     while not state['leaving']:
-        say('starts')
+        say('MariaDB is starting')
         position = find()
         part = agree(position)
         if part is None:
             break
-        say('begins the cluster' if part == 'begin' else 'joins the cluster')
+        say('Bootstrapping the Galera cluster' if part == 'begin' else 'Joining the Galera cluster')
         was_able, code = run(part, position)
         failures = 0 if was_able else failures + 1
         # Kubernetes tells of it, and waits longer each time.

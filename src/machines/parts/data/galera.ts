@@ -37,7 +37,7 @@ export const server = { id: 'server', suffix: '', replicas: (cr: Galera) => cr.r
 const certificates = '/etc/mariadb-transport';
 const port = 4569;
 
-const alone = { reason: 'NotNeeded', message: 'there is one server, and no cluster' };
+const alone = { reason: 'NotNeeded', message: 'Galera clustering is disabled' };
 
 /** Passes the cluster UUID in the `discard-cluster-data` annotation to the agents. */
 function discardFile({ cr }: Of): Files {
@@ -198,8 +198,8 @@ const eventSeconds = 300;
  */
 function says(besides: string): V1Probe {
   const script = `before=$(cat ${told}.probed 2>/dev/null || true) waited=0
-while said=$(cat ${told} 2>/dev/null || echo 'has not begun'); [ "$said" = "$before" ] && [ $((waited += 1)) -le ${eventSeconds} ]; do sleep 1; done
-[ "$said" = able ] || { echo "$said" | tee ${told}.probed; exit 1; }
+while said=$(cat ${told} 2>/dev/null || echo 'The Galera agent has not started yet'); [ "$said" = "$before" ] && [ $((waited += 1)) -le ${eventSeconds} ]; do sleep 1; done
+[ "$said" = Ready ] || { echo "$said" | tee ${told}.probed; exit 1; }
 : >${told}.probed
 ${besides}`;
   return { exec: { command: ['sh', '-ec', script] }, timeoutSeconds: 2 * eventSeconds };

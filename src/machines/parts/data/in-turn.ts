@@ -58,9 +58,9 @@ export function between(
   const staying = known.filter(({ kind }) => !reads(kind, from, target)).map(({ kind }) => kind);
   const isLast = known.some(({ kind, release: at }) => kind === last && at === target);
   const back = isLast
-    ? `There is no way back once Pods of ${last} are replaced; until then release: "${from}" is it`
-    : `Until Pods of ${last} are replaced, which is the last, release: "${from}" brings every service back, and no data is lost`;
-  const some = `${staying.join(', ')} cannot go back to ${from} once at ${target}; until then release: "${from}" is the way back`;
+    ? `Rollback is impossible after the first ${last} Pod is upgraded. Until then, you can roll back by setting spec.release to "${from}"`
+    : `To roll back without data loss, set spec.release to "${from}". This is possible until the first Pod of ${last}, the last service, is upgraded`;
+  const some = `${staying.join(', ')} cannot be rolled back to ${from} after reaching ${target}. Until then, you can roll back by setting spec.release to "${from}"`;
   return { release, rollback: staying.length === 0 ? back : some };
 }
 

@@ -55,9 +55,9 @@ const rootPasswordScript = `while sleep 5; do
   mariadb --defaults-file=/etc/mariadb/admin.cnf --host=127.0.0.1 --skip-ssl --execute 'DO 0' 2>&1 |
     grep -qE '^ERROR (1045|1130|1698|4151) ' || continue
   if mariadb --defaults-file=/etc/mariadb/local.cnf --init-command='SET wsrep_on = OFF' </etc/mariadb/init.sql >/dev/null 2>&1; then
-    echo 'The server rejected the root password of the Secret. The password has been updated.'
+    echo 'The MariaDB root password did not match the Secret. It has been set to the value in the Secret.'
   else
-    echo 'The server rejects the root password of the Secret, and the update failed. Delete this Pod to set the password.'
+    echo 'The MariaDB root password does not match the Secret and could not be updated. Delete this Pod to set the password.'
   fi
 done
 `;

@@ -54,9 +54,9 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, image: string): Find
     return withAnswersAhead(known, { [keys.applied]: newest([...applied, ...next]).join(' ') });
   }
   const message =
-    `${child.type.kind}/${name} is not ${live === undefined ? 'created' : 'updated'}: ${image} has version ${version}, but ` +
+    `${child.type.kind}/${name} cannot be ${live === undefined ? 'created' : 'updated'}: image ${image} has version ${version}, but ` +
     `version ${required} may have written to PersistentVolumeClaim/${claims[0]?.name}, and older versions cannot read ` +
-    `that data; set spec.image to version ${required} or later, or restore a backup into a new resource`;
+    `that data. Set spec.image to version ${required} or later, or restore a backup into a new resource`;
   const { due: _, ...rest } = known;
   return { ...rest, is: 'blocked', settled: live !== undefined, stalled: true, reason: 'IncompatibleRelease', message };
 }

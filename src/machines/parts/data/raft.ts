@@ -24,7 +24,7 @@ export const leaving = 'by itself';
 /** What a cluster of members has besides: how many they are, which each reads by itself, and what may be evicted at once. */
 export function raftParts<Spec>(database: Database<Spec>, isCluster: (spec: Spec) => boolean): readonly Child<Spec>[] {
   const { id, replicas } = database;
-  const alone = { reason: 'NotNeeded', message: 'there is one member, and no cluster' };
+  const alone = { reason: 'NotNeeded', message: 'Raft clustering is disabled' };
   return [
     memberCount<Spec>({ id: `${id}-members`, of: { id, replicas, leaving }, isCluster, alone }),
     budget<Spec>({ of: id, replicas, areMembers: true }),
@@ -74,7 +74,7 @@ export function isNotNewerThan(schema: string, printVersion: string): string {
 
 /** It belongs to a cluster with a leader: a server that has lost the others goes on answering. */
 function isMember<Spec>({ name, file }: Database<Spec>): V1Probe {
-  const script = `said=$(ovs-appctl -t /run/ovn/${file}_db.ctl cluster/status ${name} 2>&1) || { echo "waits for the others"; exit 1; }
+  const script = `said=$(ovs-appctl -t /run/ovn/${file}_db.ctl cluster/status ${name} 2>&1) || { echo "The database server has not started yet. It may be waiting for the other Raft members."; exit 1; }
 grep -q '^Status: cluster member' <<<"$said" && ! grep -q '^Leader: unknown' <<<"$said" || { grep -E '^(Status|Leader):' <<<"$said"; exit 1; }`;
   return { exec: { command: ['bash', '-c', script] }, timeoutSeconds: 5 };
 }
@@ -101,7 +101,7 @@ cluster_of() {
 is_known() { for other in $(others); do [ -z "$(cluster_of "$other" 2>/dev/null)" ] || return 0; done; return 1; }
 may_begin() {
   for other in $(others); do
-    known=$(cluster_of "$other" 2>/dev/null) || { echo "waits for $set-$other, which may know of a cluster"; return 1; }
+    known=$(cluster_of "$other" 2>/dev/null) || { echo "Waiting for $set-$other to respond, because it may belong to an existing Raft cluster"; return 1; }
     [ -z "$known" ] || return 1
   done
 }

@@ -12,16 +12,18 @@ export function refusedRelease<Spec extends Imaged>(scope: Scope<Spec>, image: s
   });
   if (releases[wanted] === undefined) {
     const known = Object.keys(releases).join(', ');
-    return refuse(`release ${wanted} of image ${image} is not known to this operator (it knows ${known})`);
+    return refuse(
+      `Release ${wanted} (image ${image}) is not supported by this operator version. Supported releases: ${known}`,
+    );
   }
   if (have === undefined || wanted === have) return undefined;
   if (wanted < have)
     return refuse(
-      `the database is at release ${have}, with which programs of ${wanted} (image ${image}) do not work; set spec.release to ${have}. The way to ${wanted} is a copy of the databases from then, in a new cloud`,
+      `Release ${wanted} (image ${image}) is incompatible with the database schema of release ${have}. Set spec.release to ${have}, or restore a backup taken on ${wanted} into a new control plane`,
     );
   const next = releasesAfter(have);
   if (next.includes(wanted)) return undefined;
   return refuse(
-    `from release ${have} there is no way to ${wanted} at once; set spec.release to ${next.join(' or ')} first`,
+    `A direct upgrade from release ${have} to ${wanted} is not supported. Set spec.release to ${next.join(' or ')} first`,
   );
 }

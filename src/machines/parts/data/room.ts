@@ -5,7 +5,7 @@
 export function roomAt(path: string): string {
   return `set -- $(df -Pk ${path} | tail -n 1)
 if [ "$4" -lt $(($2 / 20)) ] && [ "$4" -lt 1048576 ]; then
-  echo "the volume is nearly full, $(($4 / 1024)) of $(($2 / 1024)) MiB are free: give it more by spec.storage.size"
+  echo "The data volume is nearly full: $(($4 / 1024)) of $(($2 / 1024)) MiB are free. Increase spec.storage.size."
   exit 1
 fi
 `;

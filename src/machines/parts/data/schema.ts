@@ -107,12 +107,15 @@ export function contractJob<Spec extends Imaged & DatabaseSpec>(
       if (open === undefined && leaving === undefined) return withStartRecorded(child.look(scope));
       const by = { kind: 'Job', name: child.nameIn(scope) };
       const [kind, name] = open === undefined ? ['Pod', leaving?.metadata.name] : [open.kind, open.name];
-      return waiting(by, `Job/${by.name} waits for ${kind}/${name}`, 'Waiting');
+      return waiting(by, `Job/${by.name} is waiting for ${kind}/${name}`, 'Waiting');
     },
   };
   return optional(inTurn, (scope) => {
     if (takesAway(scope.kind, releaseFor(scope))) return undefined;
-    return { reason: 'NotNeeded', message: 'this release takes nothing away from the schema' };
+    return {
+      reason: 'NotNeeded',
+      message: 'This release has no contract migration (removal of obsolete tables or columns)',
+    };
   });
 }
 
@@ -170,16 +173,16 @@ function newerSchema<Spec extends Imaged & DatabaseSpec>(
     const course = courseOf(live, pods);
     if (course === 'done') {
       const learned = { release: newest, jobOutputs: { [id]: undefined }, jobs: { [id]: ran } };
-      const message = `Job/${by.name} has brought the schema to release ${newest} in the meantime`;
+      const message = `Job/${by.name} migrated the database schema to release ${newest} before the rollback took effect`;
       return { is: 'lost', settled: false, reason: 'Superseded', message, by, learned };
     }
     if (course === 'at work')
-      return waiting(by, `Job/${by.name} still brings the schema to release ${newest}`, 'OldRunActive');
+      return waiting(by, `Job/${by.name} is still migrating the database schema to release ${newest}`, 'OldRunActive');
     if (course === 'not begun' && live.metadata.deletionTimestamp === undefined) {
-      const why = `release ${wanted} is wanted again`;
-      return { ...waiting(by, `Job/${by.name} does not have to run: ${why}`, 'KeyChanged'), ...replaced(live, why) };
+      const why = `the upgrade was rolled back to release ${wanted}`;
+      return { ...waiting(by, `Job/${by.name} is canceled because ${why}`, 'KeyChanged'), ...replaced(live, why) };
     }
   }
-  const message = `the schema stays at release ${newest}, on which programs of ${wanted} work`;
+  const message = `The database schema stays at release ${newest}, which is compatible with release ${wanted}`;
   return { is: 'ready', settled: true, reason: 'Succeeded', message, by };
 }

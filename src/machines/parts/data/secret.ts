@@ -91,8 +91,8 @@ function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: C
         stalled: true,
         reason: 'SecretLost',
         message:
-          `Secret/${name} is gone and cannot be made again, because ${evidence}; ` +
-          `restore it from a backup with the keys ${Object.keys(keys).join(', ')}`,
+          `Secret/${name} is missing and cannot be regenerated, because ${evidence}. ` +
+          `Restore the Secret from a backup. Required keys: ${Object.keys(keys).join(', ')}`,
         by,
         due: { verb: 'reclaim', type: Builtin.Secret, object },
         // What a person puts back may lack the labels by which it would be seen.
@@ -103,7 +103,7 @@ function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: C
       is: known ? 'lost' : 'absent',
       settled: false,
       reason: known ? 'SecretLost' : 'Absent',
-      message: `Secret/${name} is ${known ? 'gone and will be made anew' : 'not there yet'}`,
+      message: `Secret/${name} ${known ? 'was deleted and will be regenerated' : 'does not exist yet'}`,
       by,
       due: { verb: 'generate', type: Builtin.Secret, object, keys, again: known },
     };
@@ -121,13 +121,13 @@ function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: C
       settled: false,
       stalled: true,
       reason: 'KeyMissing',
-      message: `Secret/${name} has no key '${missing}'; restore it, or delete the Secret to have it made anew`,
+      message: `Secret/${name} has no key '${missing}'. Restore the key, or delete the Secret so that the operator regenerates it`,
       by,
     };
   }
   const unfit = live.unfit?.find((key) => isMade(keys, key));
   if (unfit !== undefined && why === undefined) {
-    const message = `Secret/${name}: somebody has written the key '${unfit}', ${keys['0']?.make === 'fernet' ? noFernetKey : noLine}`;
+    const message = `Secret/${name} was modified, and its key '${unfit}' ${keys['0']?.make === 'fernet' ? noFernetKey : noLine}`;
     return { is: 'failed', settled: true, stalled: true, reason: 'SecretInvalid', message, by };
   }
   const seen = noticed(scope, part.id, keys, name, live);
@@ -136,8 +136,8 @@ function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: C
   const isReplaced = part.seals === true && seen.notes !== undefined && live.rewritten !== undefined;
   if (isReplaced && live.metadata.annotations?.[Annotation.allowAdoptionBy] !== self) {
     const message =
-      `Secret/${name} was changed by somebody, and what was encrypted with the former key opens with no other; put that ` +
-      `back from a backup, or, if this one is right, annotate Secret/${name} with ${Annotation.allowAdoptionBy}: ${self}`;
+      `The encryption key in Secret/${name} was modified. Existing data can be decrypted only with the previous key. Restore the Secret ` +
+      `from a backup. If the new key is correct, annotate Secret/${name} with ${Annotation.allowAdoptionBy}=${self}`;
     return { is: 'failed', settled: true, stalled: true, reason: 'KeyReplaced', message, by };
   }
   const rotation: Partial<Finding> | undefined =
@@ -170,7 +170,7 @@ function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: C
 function declinedRotation<Spec>(scope: Scope<Spec>, { rotate }: Generated<Spec>, name: string): Partial<Finding> {
   const asked = scope.asked('rotate');
   if (asked === undefined || asked.split('=')[0] !== rotate?.as) return {};
-  const message = `'${asked}' has no effect, because the current spec does not use Secret/${name}`;
+  const message = `The rotation request '${asked}' has no effect, because the current spec does not use Secret/${name}`;
   return {
     learned: { handledRequests: { rotate: asked } },
     notes: [{ type: 'Warning', reason: 'UnknownRotation', message }],
@@ -187,9 +187,9 @@ function isMade(keys: Generators, key: string): boolean {
   return key in keys || (keys['0']?.make === 'fernet' && /^[0-9]{1,9}$/.test(key));
 }
 
-const noLine = 'which is empty, or has a line break: write it as one line without an end, as printf does';
+const noLine = 'is empty or contains a line break. Store the value without a trailing newline, for example with printf';
 const noFernetKey =
-  'which is no Fernet key: write what `openssl rand -base64 32 | tr -- +/ -_` prints, without the end of its line';
+  'is not a valid Fernet key. Generate one with `openssl rand -base64 32 | tr -- +/ -_`, and store it without a trailing newline';
 
 /** Not a key a Secret can have: beside the digests it tells which rotation they belong to. */
 const rotation = '@rotated';
@@ -227,7 +227,7 @@ function noticed<Spec>(
             {
               type: 'Warning',
               reason: 'SecretChanged',
-              message: `Secret/${name}: somebody changed ${changed.map((key) => `'${key}'`).join(', ')}`,
+              message: `Secret/${name} was modified by another client. Changed keys: ${changed.map((key) => `'${key}'`).join(', ')}`,
             },
           ],
         }),
@@ -258,14 +258,16 @@ function rotationDue<Spec>(
     const note = {
       type: 'Warning',
       reason: 'UnknownRotation',
-      message: `'${asked}' changes nothing: ${idle}`,
+      message: `The rotation request '${asked}' has no effect: ${idle}`,
     } as const;
     return { learned: { handledRequests: { rotate: asked } }, notes: [note] };
   }
   if (!byHand && !(scope.now >= next)) return Number.isFinite(next) ? { wakeAt: next } : undefined;
   const selected = byHand && separateKey !== undefined ? [separateKey] : rotate.keys;
   const some = Object.entries(keys).filter(([key]) => selected?.includes(key) !== false);
-  const why = byHand ? `asked for by ${Annotation.rotate}` : `every ${interval / 3_600_000} h`;
+  const why = byHand
+    ? `rotation requested with the annotation ${Annotation.rotate}`
+    : `scheduled rotation (every ${interval / 3_600_000} h)`;
   return {
     due: { ...rotationOf(scope, live, Object.fromEntries(some), why), ...(byHand ? { nonce: asked } : {}) },
   };
@@ -310,21 +312,21 @@ export function given<Spec>(part: {
       const by = { kind: 'Secret', name };
       const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) as SecretView | undefined;
       if (live === undefined && scope.lookup.isUnread(Builtin.Secret, { namespace: scope.namespace, name })) {
-        const message = `Secret/${name}, named in spec.${part.field}, is not known: it was not read yet, or may not be; the operator's log tells`;
+        const message = `Secret/${name} (spec.${part.field}) has not been read yet, or the operator lacks permission to read it. If this persists, check the operator's log`;
         return { is: 'blocked', settled: false, reason: 'SecretUnreadable', message, by };
       }
       if (live === undefined) {
-        const message = `Secret/${name}, named in spec.${part.field}, does not exist; create it with the key '${part.key}'`;
+        const message = `Secret/${name} (spec.${part.field}) does not exist. Create it with the key '${part.key}'`;
         return { is: 'blocked', settled: false, reason: 'SecretNotFound', message, by };
       }
       if (live.digests[part.key] === undefined) {
-        const message = `Secret/${name}, named in spec.${part.field}, has no key '${part.key}'; add it`;
+        const message = `Secret/${name} (spec.${part.field}) has no key '${part.key}'. Add the key to the Secret`;
         return { is: 'blocked', settled: false, reason: 'SecretKeyNotFound', message, by };
       }
       if (live.unfit?.includes(part.key) === true) {
         const message =
-          `Secret/${name}, named in spec.${part.field}: the key '${part.key}' is empty, or has a line break; ` +
-          `write it as one line without an end, as printf or echo -n do`;
+          `Secret/${name} (spec.${part.field}): the key '${part.key}' is empty or contains a line break. ` +
+          'Store the value without a trailing newline, for example with printf or echo -n';
         return { is: 'blocked', settled: false, stalled: true, reason: 'SecretInvalid', message, by };
       }
       return { is: 'ready', settled: true, reason: 'Exists', message: `Secret/${name} has the key '${part.key}'`, by };
@@ -360,7 +362,7 @@ export function databaseSecrets<Spec extends DatabaseSpec>(): Child<Spec>[] {
         restarts: 'self',
         unless: ({ database: { secretName } }) =>
           secretName &&
-          `the password is that of Secret/${secretName}, which spec.database.secretName names; change it there`,
+          `the password comes from Secret/${secretName} (spec.database.secretName). Change the password in that Secret`,
       },
     }),
   ];

@@ -20,8 +20,8 @@ function whyNotGrown(live: KubeObject): string | undefined {
   const { conditions = [], capacity } = (live['status'] ?? {}) as ClaimStatus;
   const found = conditions.find(({ type, status }) => /^(Controller|Node)ResizeError$/.test(type) && status === 'True');
   if (found === undefined) return undefined;
-  const has = capacity?.storage ?? 'no capacity yet';
-  return `asks for ${requestOf(live) ?? 'nothing'} and has ${has}: ${found.message ?? found.type}`;
+  const has = capacity?.storage ?? 'unknown';
+  return `could not be resized to ${requestOf(live) ?? 'the requested size'} (current capacity: ${has}): ${found.message ?? found.type}`;
 }
 
 /** What a user says of a volume. */
@@ -99,7 +99,7 @@ export function volumesOf<Spec>(
   const each = Array.from({ length: mostReplicas }, (_, ordinal) =>
     optional(
       claim({ ...part, id: `${part.id}-${ordinal}` }, (scope) => `data-${part.of(scope)}-${ordinal}`, part.of),
-      (scope) => (ordinal < count(scope) ? undefined : { reason: 'NotNeeded', message: 'no replica has this volume' }),
+      (scope) => (ordinal < count(scope) ? undefined : { reason: 'NotNeeded', message: 'No replica uses this volume' }),
     ),
   );
   return {
@@ -162,7 +162,7 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, part: VolumePart<Spe
   const wantedClass = storage.storageClassName;
   const bound = phaseOf(live) === 'Bound';
   if (!bound && wantedClass !== undefined && isMissing(scope, wantedClass)) {
-    const message = `StorageClass/${wantedClass}, named in spec.storage.storageClassName, does not exist; create it`;
+    const message = `StorageClass/${wantedClass} does not exist, but the spec sets it as storageClassName. Create the StorageClass`;
     return {
       is: 'blocked',
       settled: false,
@@ -174,12 +174,15 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, part: VolumePart<Spe
   const remakes = recorded !== undefined && set !== undefined && makesPods(scope, set);
   if (live === undefined && !remakes) {
     const due: Due = { verb: 'create', type: child.type, object: { ...object, spec: claimSpec(storage) } };
-    const message = recorded === undefined ? `${at} is not there yet` : `${at} is gone, and will be made anew, empty`;
+    const message =
+      recorded === undefined
+        ? `${at} does not exist yet`
+        : `${at} was deleted and will be recreated with an empty volume`;
     const is = recorded === undefined ? 'absent' : 'lost';
     return { is, settled: false, reason: is === 'lost' ? 'VolumeLost' : 'Absent', message, by, due };
   }
   if (live === undefined) {
-    const message = `${at} is gone, and the data with it`;
+    const message = `${at} was deleted, and its data is no longer available`;
     const due: Due = { verb: 'reclaim', type: Builtin.PersistentVolumeClaim, object };
     return { is: 'lost', settled: false, reason: 'VolumeLost', message, by, due };
   }
@@ -187,15 +190,15 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, part: VolumePart<Spe
   const isOfSet = set !== undefined && hasSet(scope, set) && isRemade(scope, part, live, object);
   if (conflict !== undefined && !isOfSet) return conflict;
   if (phaseOf(live) === 'Lost') {
-    const message = `${at} is Lost: its PersistentVolume is gone, and the data with it; bring the volume back, or delete the claim to begin with an empty one`;
+    const message = `${at} is in phase Lost because its PersistentVolume no longer exists. Restore the PersistentVolume, or delete the PVC to start with an empty volume`;
     return { is: 'failed', settled: false, stalled: true, reason: 'VolumeLost', message, by };
   }
   if (!bound) {
-    const message = `${at} is ${phaseOf(live) ?? 'Pending'}: no volume of class ${wantedClass ?? '(default)'} is bound to it yet`;
+    const message = `${at} is ${phaseOf(live) ?? 'Pending'}: waiting for a volume of StorageClass ${wantedClass ?? '(default)'}`;
     return { is: 'progressing', settled: false, reason: 'VolumePending', message, by };
   }
   if (live.metadata.deletionTimestamp !== undefined) {
-    const message = `${at} is being deleted: the data goes when its Pod ends; make a copy now, the deletion cannot be taken back`;
+    const message = `${at} is being deleted, which cannot be undone. Its data will be lost when the Pod that uses it is deleted. Back up the data now`;
     return { is: 'progressing', settled: recorded === live.metadata.uid, reason: 'VolumeTerminating', message, by };
   }
   const uid = live.metadata.uid ?? '';
@@ -221,7 +224,7 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, part: VolumePart<Spe
           type: Builtin.PersistentVolumeClaim,
           ref: { namespace: scope.namespace, name },
           patch: { metadata: { uid }, spec: { resources: { requests: { storage: String(storage.size) } } } },
-          why: `it asks for ${asked ?? 'nothing'}, wanted ${storage.size}`,
+          why: `resizing the volume from ${asked ?? 'an unknown size'} to ${storage.size}`,
         }
       : repair.due;
   const accepted = scope.asked('acceptData');
@@ -230,11 +233,11 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, part: VolumePart<Spe
   if (part.isIdentity !== true) {
     if (part.keeps !== undefined && recorded !== undefined && recorded !== uid && !isAccepted) {
       const message =
-        `${at} is a new volume (${uid}), without the ${part.keeps} on the one before (${recorded}); put them back, then ` +
-        `annotate this resource with openstack.k8s.io/accept-data: ${uid}=restored, or ${uid}=empty to go on without`;
+        `${at} is a new volume (${uid}) that lacks the ${part.keeps} of the previous volume (${recorded}). Restore the files, and then ` +
+        `annotate this resource with openstack.k8s.io/accept-data=${uid}=restored. To continue without them, use the value ${uid}=empty`;
       return { is: 'failed', settled: true, stalled: true, reason: 'VolumeReplaced', message, by };
     }
-    const message = `${at} is a new volume (${uid}): what was on the one before (${recorded}) is gone`;
+    const message = `${at} is a new volume (${uid}). The data of the previous volume (${recorded}) is lost`;
     return {
       ...found,
       learned: { volumes: { [part.id]: uid }, ...(isAccepted ? { handledRequests: { acceptData: accepted } } : {}) },
@@ -260,14 +263,14 @@ export function identified<Spec>(
   const accepted = scope.asked('acceptData');
   // Also where this is the recorded one: resources that use it may remember older data, and wait for the word.
   if (isAcceptedIn(accepted, uid)) {
-    const message = `the data on ${at} (${uid}) was accepted: ${accepted?.split(/[=:]/)[1]}`;
+    const message = `The data on ${at} (${uid}) was accepted as '${accepted?.split(/[=:]/)[1]}' with the accept-data annotation`;
     const note = { type: 'Warning', reason: 'DataAccepted', message } as const;
     return { ...found, learned: { ...learned, handledRequests: { acceptData: accepted } }, notes: [note] };
   }
   if (recorded === undefined || recorded === uid) return { ...found, learned };
   const message =
-    `${at} is a new volume (${uid}) and not the one with the data (${recorded}); restore the data, then annotate this ` +
-    `resource with openstack.k8s.io/accept-data: ${uid}=restored, or ${uid}=empty to begin anew`;
+    `${at} is a new volume (${uid}), not the volume that held the data (${recorded}). Restore a backup, and then annotate this ` +
+    `resource with openstack.k8s.io/accept-data=${uid}=restored. To start without the data, use the value ${uid}=empty`;
   return { is: 'failed', settled: false, stalled: true, reason: 'DataReplaced', message, by };
 }
 

@@ -90,7 +90,7 @@ export function metadataAgent<Spec extends NeutronSpec>(part: {
           programs: [agent(scope)],
         }),
     }),
-    { what: 'The metadata agent', nodes },
+    { what: 'The Neutron metadata agent', nodes },
   );
 }
 

@@ -44,7 +44,7 @@ export function nodesStep<Spec, Uses extends string = never>(
   ...needs: readonly Uses[]
 ): Step<Spec, Uses> {
   return {
-    about: 'The parts on nodes run where they are wanted and allowed.',
+    about: 'The node agents run on the labeled nodes, if privileged Pods are allowed.',
     when: 'kept',
     ...(needs.length === 0 ? {} : { needs }),
     apply: parts,
@@ -57,27 +57,27 @@ const longestValue = 63;
 function against<Spec>(scope: Scope<Spec>, child: Child<Spec>, { what, nodes }: NodePart<Spec>): NotWanted | undefined {
   const off = (reason: string, why: string): NotWanted => ({
     reason,
-    message: `${what} (${child.type.kind}/${child.nameIn(scope)}) is off: ${why}`,
+    message: `${what} (${child.type.kind}/${child.nameIn(scope)}) is disabled because ${why}`,
   });
   if (!scope.settings.allowPrivileged) {
     return off(
       'PrivilegedDisabled',
-      'it needs root on nodes; start the operator with --allow-privileged (in its chart clouds.allowPrivileged) to have it',
+      'it requires privileged Pods. Set the Helm value clouds.allowPrivileged=true (flag --allow-privileged)',
     );
   }
   const level = namespaceOf(scope)?.metadata.labels?.[enforced];
   if (level !== 'privileged') {
-    const now = level === undefined ? 'does not say so' : `says ${level}`;
+    const now = level === undefined ? 'has no Pod Security label' : `enforces the Pod Security level ${level}`;
     return off(
       'NamespaceNotPrivileged',
-      `it needs a namespace that enforces Pod Security privileged, and Namespace/${scope.namespace} ${now}; label it ${enforced}=privileged to have it`,
+      `it requires privileged Pods, but Namespace/${scope.namespace} ${now}. Label the namespace with ${enforced}=privileged`,
     );
   }
   const long = Object.entries(nodes(scope)).find(([, value]) => value.length > longestValue);
   if (long === undefined) return undefined;
   return off(
     'LabelTooLong',
-    `nodes would opt in by the label ${long.join('=')}, whose value is longer than the ${longestValue} characters of a label; use a shorter name or namespace`,
+    `the value of its node label ${long.join('=')} would exceed the limit of ${longestValue} characters. Use a shorter resource name or namespace`,
   );
 }
 
@@ -88,7 +88,7 @@ function isUnknown<Spec>(scope: Scope<Spec>): boolean {
 function unknown<Spec>(scope: Scope<Spec>, child: Child<Spec>): Finding {
   const name = child.nameIn(scope);
   const live = scope.lookup.get(child.type, { namespace: scope.namespace, name });
-  const message = `Namespace/${scope.namespace}, which says whether ${child.type.kind}/${name} may run, cannot be read`;
+  const message = `Namespace/${scope.namespace} cannot be read, so the operator cannot check whether its Pod Security level allows ${child.type.kind}/${name}`;
   const by = { kind: 'Namespace', name: scope.namespace };
   return { is: 'blocked', settled: live !== undefined, reason: 'NamespaceUnknown', message, by };
 }

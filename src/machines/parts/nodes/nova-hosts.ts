@@ -45,7 +45,7 @@ export function hostJobs<Spec>(part: HostsPart<Spec>): readonly Child<Spec>[] {
     (scope) =>
       // mutation-site: host-discovery-job-skipped
       mappingKey(scope, part.wanted(scope))['hosts'] === ''
-        ? { reason: 'NotNeeded', message: 'there is no compute to map' }
+        ? { reason: 'NotNeeded', message: 'There are no compute hosts to map to the cell' }
         : undefined,
   );
   return [discover, forgetting(part, discover)];
@@ -127,12 +127,18 @@ function forgetting<Spec>(part: HostsPart<Spec>, discover: Child<Spec>): Child<S
       const retry = isOpen ? scope.cr.metadata.annotations?.[Annotation.retry] : last['retry'];
       return { ...keyOf(cellOf(scope), gone(scope), round), ...(retry === undefined ? {} : { retry }) };
     },
-    says: { what: 'which computes Nova keeps', form: answerForms.hosts },
+    says: { what: 'the list of compute services that could not be deleted', form: answerForms.hosts },
     program: (scope) => forgetProgram(scope, part, gone(scope)),
   });
   const look = (scope: Scope<Spec>): Finding => {
     const by = { kind: Builtin.Job.kind, name: task.nameIn(scope) };
-    const quiet = { is: 'ready', settled: true, reason: 'NotNeeded', message: 'no compute is gone', by } as const;
+    const quiet = {
+      is: 'ready',
+      settled: true,
+      reason: 'NotNeeded',
+      message: 'No compute service needs to be deregistered',
+      by,
+    } as const;
     const live = jobOf(scope, task.id);
     const told = parseKey(live?.metadata.annotations?.[Annotation.key])?.['hosts'];
     const { asked, last } = known(scope);
@@ -141,7 +147,16 @@ function forgetting<Spec>(part: HostsPart<Spec>, discover: Child<Spec>): Child<S
       const again = last === undefined ? {} : { learned: { jobs: { [task.id]: overtake(last) } } };
       if (live === undefined || live.metadata.deletionTimestamp !== undefined) return { ...quiet, ...again };
       // Its service would be taken away under a compute that has just started.
-      return { ...quiet, ...again, due: deletionOf(Builtin.Job, live, 'Foreground', `the compute ${back} is back`) };
+      return {
+        ...quiet,
+        ...again,
+        due: deletionOf(
+          Builtin.Job,
+          live,
+          'Foreground',
+          `canceling the deregistration because compute host ${back} has returned`,
+        ),
+      };
     }
     // mutation-site: compute-removed-during-rollout
     if (gone(scope).length === 0 || !part.isComplete(scope)) return quiet;
@@ -165,10 +180,18 @@ function kept<Spec>(
   const of = (why: string): string => [...left].flatMap(([host, is]) => (is === why ? [host] : [])).join(', ');
   const [servers, up] = [of('servers'), of('up')];
   const message = [
-    ...(servers === '' ? [] : [`computes are gone and still have servers: ${servers}; evacuate or delete those`]),
-    ...(up === '' ? [] : [`computes have no Pod and still report to Nova: ${up}; end nova-compute there`]),
-    `then run kubectl openstack retry nova/${scope.name}`,
-  ].join('; ');
+    ...(servers === ''
+      ? []
+      : [
+          `Cannot deregister removed compute hosts that still have instances: ${servers}. Evacuate or delete the instances`,
+        ]),
+    ...(up === ''
+      ? []
+      : [
+          `Cannot deregister compute hosts that have no Pod but are still up in Nova: ${up}. Stop nova-compute on these hosts`,
+        ]),
+    `Then run 'kubectl openstack retry nova/${scope.name}'`,
+  ].join('. ');
   return { message, notes: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }] };
 }
 
@@ -210,7 +233,7 @@ import signal
 hosts = os.environ["HOSTS"].split()
 url = os.environ["NOVA_URL"] + "/os-services"
 session = login(os.environ["AUTH_URL"], "nova", read("/etc/nova/service-password"), "service")
-signal.signal(signal.SIGTERM, lambda *_: sys.exit("it was stopped"))
+signal.signal(signal.SIGTERM, lambda *_: sys.exit("Terminated before all compute services were deregistered"))
 
 
 def ask(method, url):
@@ -225,7 +248,7 @@ while hosts:
     for host in list(hosts):
         service = services.get(host, {"state": "gone"})
         if "state" not in service:
-            sys.exit(f"Nova cannot say how the compute {host} is: its cell does not answer")
+            sys.exit(f"Nova cannot report the state of compute host {host}, because its cell database does not respond")
         if service["state"] == "up":
             if time.monotonic() < deadline:
                 continue
@@ -233,11 +256,11 @@ while hosts:
         elif service["state"] == "down":
             try:
                 ask("DELETE", f"{url}/{service['id']}")
-                print("forgot the compute", host)
+                print("Deleted the compute service of host", host)
             except exceptions.NotFound:
                 pass
             except exceptions.Conflict as error:
-                print(f"kept the compute {host}: {error}")
+                print(f"Cannot delete the compute service of host {host}: {error}")
                 kept[host] = "servers"
         hosts.remove(host)
     if hosts:

@@ -67,7 +67,7 @@ export function computeNode<Spec extends NovaSpec>(part: {
           programs: programs(scope, part.ports(scope)),
         }),
     }),
-    { what: 'The compute with libvirt', nodes },
+    { what: 'nova-compute with libvirt', nodes },
   );
 }
 
@@ -110,7 +110,7 @@ export const ownNodeScript = `mark=/var/lib/nova/.openstack-cloud
 last=$(cat "$mark" 2>/dev/null || echo "$CLOUD")
 if [ "$last" != "$CLOUD" ]; then
   if ls -d /var/lib/nova/instances/*-*-*-*-* >/dev/null 2>&1; then
-    echo "this node has servers of the cloud $last: delete them there, and /var/lib/nova, /var/lib/libvirt and /etc/libvirt/qemu here; or take the label from the node"
+    echo "This node has instances that belong to another Nova ($last). Delete those instances, and then remove /var/lib/nova, /var/lib/libvirt and /etc/libvirt/qemu from the node. Alternatively, remove the compute label from the node."
     exit 1
   fi
   rm -f /var/lib/nova/compute_id

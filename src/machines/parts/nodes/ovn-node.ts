@@ -128,7 +128,7 @@ function nodes<Spec>(scope: Scope<Spec>): Record<string, string> {
 
 /** A second Open vSwitch would take the bridges of the first: that of another cloud, or of the cluster's own network. */
 const aloneScript = `if ovsdb-client --timeout=3 list-dbs ${openVSwitchDB.socket} >/dev/null 2>&1; then
-  echo "an Open vSwitch that is none of this cloud runs on this node; stop it, or take the label from the node"
+  echo "Another Open vSwitch is already running on this node. Stop it, or remove the network label from the node."
   exit 1
 fi
 `;
@@ -139,10 +139,10 @@ fi
  */
 export const datapathScript = `modprobe -q openvswitch || true
 if ovs-dpctl dump-dps >/dev/null 2>&1; then
-  echo "the kernel has Open vSwitch: it forwards the packets of this node (datapath system)"
+  echo "The openvswitch kernel module is available. Using the kernel datapath (datapath system)."
   datapath=system
 else
-  echo "the kernel has no Open vSwitch: packets of this node are forwarded in user space, which is slower (datapath netdev)"
+  echo "The openvswitch kernel module is not available. Using the slower userspace datapath (datapath netdev)."
   datapath=netdev
 fi
 echo "$datapath" >${datapathFile}

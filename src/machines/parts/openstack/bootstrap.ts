@@ -27,6 +27,6 @@ keystone.want("project", "name=service&domain_id=default", {
 })
 service = keystone.only("service", "type=identity")
 if service is None:
-    sys.exit("the catalog has no service of type identity, although bootstrap has run")
+    sys.exit("keystone-manage bootstrap succeeded, but the catalog has no service of type identity")
 keystone.endpoints(service["id"], region, {"internal": url, "public": os.environ["OS_BOOTSTRAP_PUBLIC_URL"]})
 `;

@@ -86,7 +86,7 @@ export function otherCatalog<Spec>(scope: Scope<Spec>): Lesson | undefined {
 
 function without<Spec>(scope: Scope<Spec>, id: string): Blocked {
   const by = { kind: Builtin.Secret.kind, name: childName(scope, id) };
-  return { blocked: { reason: 'Waiting', message: `${by.kind}/${by.name} is not there yet`, by } };
+  return { blocked: { reason: 'Waiting', message: `${by.kind}/${by.name} does not exist yet`, by } };
 }
 
 /** Job `-endpoint-remove`, for `deletionPolicy: Delete`. Skipped where there is nothing to remove, or nobody to ask. */
@@ -100,8 +100,11 @@ export function catalogRemovalJob<Spec>(): Child<Spec> {
     ...child,
     undoes: 'endpoint-create',
     look: (scope) =>
-      skipped(scope, { peer: 'identity', made: 'endpoint-create', what: 'the catalog entry was not removed' }) ??
-      child.look(scope),
+      skipped(scope, {
+        peer: 'identity',
+        made: 'endpoint-create',
+        what: 'The Keystone catalog entry was not removed',
+      }) ?? child.look(scope),
   };
 }
 
@@ -133,8 +136,8 @@ other = described[20:] if described.startswith("openstack-operator: ") and descr
 
 def create():
     if other:
-        sys.exit(f"the service of type {wanted['type']} in this Keystone belongs to {other}: "
-                 "use another Keystone, or delete that one")
+        sys.exit(f"The catalog service of type {wanted['type']} is already managed by {other}. "
+                 "Use a different Keystone, or delete that resource and its catalog entry.")
     password = read("/etc/catalog/service-password")
     project = keystone.only("project", "name=service&domain_id=default")
     if project is None:
@@ -154,7 +157,7 @@ def create():
     except exceptions.Unauthorized:
         # Set only where it differs: it takes every token of the user away.
         keystone.request("PATCH", f"/users/{user['id']}", user={"password": password})
-        print("changed the password of user", name)
+        print("Updated the password of user", name)
     made = keystone.want("service", "type=" + wanted["type"], {
         "type": wanted["type"], "name": name, "description": owner, "enabled": True,
     })
@@ -164,17 +167,17 @@ def create():
 def remove():
     if other:
         # So is the user, which has the same name.
-        print(f"the service of type {wanted['type']} belongs to {other}: nothing to remove")
+        print(f"The catalog service of type {wanted['type']} is managed by {other}. Skipping its removal.")
         return
     if service:
         for endpoint in keystone.request("GET", f"/endpoints?service_id={service['id']}")["endpoints"]:
             keystone.request("DELETE", "/endpoints/" + endpoint["id"])
         keystone.request("DELETE", "/services/" + service["id"])
-        print("removed service", name)
+        print("Deleted service", name)
     user = keystone.only("user", f"name={name}&domain_id=default")
     if user:
         keystone.request("DELETE", "/users/" + user["id"])
-        print("removed user", name)
+        print("Deleted user", name)
 
 
 {"create": create, "remove": remove}[sys.argv[1]]()

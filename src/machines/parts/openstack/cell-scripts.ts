@@ -26,7 +26,7 @@ for command in commands:
         sys.exit(main())
     code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
     if code != 0:
-        sys.exit(f"nova-manage {command[0]} {command[1]} ended with {code}")
+        sys.exit(f"nova-manage {command[0]} {command[1]} exited with code {code}")
 ' "$@"; }
 `;
 
@@ -64,7 +64,7 @@ with sqlalchemy.create_engine(nova.conf.CONF.database.connection).connect() as c
     old = connection.execute(query, {"version": service.SERVICE_VERSION_ALIASES[oldest]}).scalars().all()
 if old:
     some = ", ".join(old[:10]) + (f" and {len(old) - 10} more" if len(old) > 10 else "")
-    print(f"computes older than {oldest}, with which this release does not work: {some}. Bring them to the present release first, or delete their services")
+    print(f"The target release does not support compute services older than {oldest}, which these hosts run: {some}. Upgrade them to the currently deployed release first, or delete their compute services.")
     sys.exit(2)
 os.execv(sys.argv[1], sys.argv[1:])
 `;
@@ -83,7 +83,7 @@ if [ -z "$found" ]; then
     --database_connection '{scheme}://{username}:{password}@{hostname}:{port}/{path}?{query}') || { printf '%s\\n' "$said"; exit 1; }
   found=$(printf '%s\\n' "$said" | tail -n 1)
 fi
-[ -n "$found" ] || { echo "no cell $CELL, although it was created"; exit 1; }
+[ -n "$found" ] || { echo "nova-manage did not return a UUID for the new cell $CELL"; exit 1; }
 printf %s "$found" >/dev/termination-log
 `;
 
@@ -105,7 +105,7 @@ while :; do
   [ -n "$missing" ] || exit 0
   left=$((left - 1))
   [ "$left" -gt 87 ] || by=--by-service
-  [ "$left" -gt 0 ] || { echo "these computes never reported:$missing"; exit 1; }
+  [ "$left" -gt 0 ] || { echo "Timed out waiting for these compute hosts to register with Nova:$missing"; exit 1; }
   sleep 1
 done
 `;

@@ -43,7 +43,7 @@ export interface Backend {
   readonly selector: Readonly<Record<string, string>>;
 }
 
-export const updatePending: NotReady = { reason: 'RouteNotAccepted', message: 'it is being changed' };
+export const updatePending: NotReady = { reason: 'RouteNotAccepted', message: 'an update is in progress' };
 
 export const gatewayMethod: ExposureMethod = {
   field: 'gateway',
@@ -72,21 +72,21 @@ export const gatewayMethod: ExposureMethod = {
         ({ parentRef }) => parentRef.name === name && (parentRef.namespace ?? live.metadata.namespace) === namespace,
       )
       .flatMap((parent) => parent.conditions ?? []);
-    const gateway = `Gateway/${name} in ${namespace}`;
+    const gateway = `Gateway/${name} in namespace ${namespace}`;
     const accepted = currentOf(live, conditions, 'Accepted');
     const [first] = accepted;
     if (first === undefined)
       return conditions.length > 0
         ? updatePending
-        : { reason: 'RouteNotAccepted', message: `no controller has accepted it for ${gateway}` };
+        : { reason: 'RouteNotAccepted', message: `no controller has accepted the route for ${gateway}` };
     if (accepted.every(({ status }) => status !== 'True')) {
-      const message = `${gateway} rejected it: ${first.reason}: ${first.message}`;
+      const message = `${gateway} rejected the route: ${first.reason}: ${first.message}`;
       return { reason: 'RouteNotAccepted', message, stalled: true };
     }
     // A Gateway accepts a route whose backends it cannot resolve, and responds to its requests with status 500.
     const unresolved = currentOf(live, conditions, 'ResolvedRefs').find(({ status }) => status === 'False');
     if (unresolved === undefined) return undefined;
-    const message = `${gateway} cannot resolve its backend: ${unresolved.reason}: ${unresolved.message}`;
+    const message = `${gateway} cannot resolve the backend of the route: ${unresolved.reason}: ${unresolved.message}`;
     return { reason: 'BackendUnavailable', message };
   },
 };
@@ -112,7 +112,7 @@ export const ingressMethod: ExposureMethod = {
   check: (live, { ingress }) => {
     if (ingress?.waitForAddress === false || addressOf(live) !== undefined) return undefined;
     const message =
-      'no ingress controller has published an address for it; check endpoints.public.ingress.className, ' +
+      'no ingress controller has published an address for this Ingress. Check spec.endpoints.public.ingress.className, ' +
       'or set waitForAddress to false if the controller does not publish addresses';
     return { reason: 'AddressPending', message };
   },
@@ -141,7 +141,7 @@ const serviceMethod: ExposureMethod = {
     const isAllocated = type === 'NodePort' ? ports[0]?.nodePort !== undefined : addressOf(live) !== undefined;
     return isAllocated
       ? undefined
-      : { reason: 'AddressPending', message: 'no load balancer has assigned it an address' };
+      : { reason: 'AddressPending', message: 'no load balancer has assigned an address to this Service' };
   },
 };
 

@@ -35,7 +35,7 @@ class Keystone:
                 return
             except (exceptions.ConnectFailure, exceptions.RetriableConnectionFailure) as error:
                 if time.monotonic() > deadline:
-                    sys.exit(f"{url} does not answer: {error}")
+                    sys.exit(f"Keystone at {url} is unreachable: {error}")
                 time.sleep(0.5)
 
     def request(self, method, path, **body):
@@ -47,18 +47,18 @@ class Keystone:
     def only(self, kind, query):
         found = self.request("GET", f"/{kind}s?{query}")[kind + "s"]
         if len(found) > 1:
-            sys.exit(f"expected one {kind} with {query}, found {len(found)}: remove those that are too many")
+            sys.exit(f"Expected one {kind} matching {query} in Keystone, but found {len(found)}. Delete the duplicates.")
         return found[0] if found else None
 
     def want(self, kind, query, body):
         """The one that the query finds, made where there is none and set where a field of it differs."""
         found = self.only(kind, query)
         if found is None:
-            print("created", kind, query)
+            print("Created", kind, query)
             return self.request("POST", f"/{kind}s", **{kind: body})[kind]
         changes = {name: value for name, value in body.items() if name in found and found[name] != value}
         if changes:
-            print("changed", kind, query, sorted(changes))
+            print("Updated", kind, query, sorted(changes))
             self.request("PATCH", f"/{kind}s/{found['id']}", **{kind: changes})
         return found
 
@@ -71,11 +71,11 @@ class Keystone:
                 self.request("POST", "/endpoints", endpoint={
                     "service_id": service, "interface": interface, "region_id": region, "url": url,
                 })
-                print("created endpoint", interface)
+                print("Created endpoint", interface)
             elif here[0]["url"] != url:
                 self.request("PATCH", "/endpoints/" + here[0]["id"], endpoint={"url": url})
-                print("changed endpoint", interface)
+                print("Updated endpoint", interface)
             for double in here[1:]:
                 self.request("DELETE", "/endpoints/" + double["id"])
-                print("removed a double endpoint", interface)
+                print("Deleted duplicate endpoint", interface)
 `;

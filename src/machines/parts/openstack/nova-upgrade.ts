@@ -55,7 +55,7 @@ export function unfinishedUpgrade<Spec extends Imaged>(scope: Scope<Spec>): Bloc
   if (current === undefined || migrated === undefined || desired <= current || migrated >= current) return undefined;
   const message =
     `Nova/${scope.name} cannot upgrade to ${desired} because the online data migrations of ${current} have not ` +
-    `completed; set spec.release to ${current} and wait until the resource is Ready`;
+    `completed. Set spec.release to ${current} and wait until the resource is Ready`;
   return {
     blocked: { stalled: true, reason: 'IncompatibleRelease', message, by: { kind: scope.kind, name: scope.name } },
   };
@@ -89,7 +89,7 @@ export function computeVersionsJob<Spec extends Imaged>({ computes, container }:
       const found: Finding =
         isUpgrading(scope) || scope.record.jobs[versionsID] !== undefined
           ? check.look(scope)
-          : { is: 'ready', settled: true, reason: 'NotNeeded', message: 'no upgrade is in progress', by };
+          : { is: 'ready', settled: true, reason: 'NotNeeded', message: 'No upgrade is in progress', by };
       if (found.is !== 'ready') return found;
       return { ...found, learned: { ...found.learned, jobOutputs: { [versionsID]: releaseFor(scope) } } };
     },
@@ -132,7 +132,7 @@ export function onlineMigrations<Spec extends Imaged & DatabaseSpec>(part: NovaU
 function waitFor(found: Finding, blocker: Finding['by'] | undefined): Finding {
   if (blocker === undefined) return found;
   const { due: _, ...rest } = found;
-  const message = `${found.by.kind}/${found.by.name} waits for ${blocker.kind}/${blocker.name}`;
+  const message = `${found.by.kind}/${found.by.name} is waiting for ${blocker.kind}/${blocker.name}`;
   return { ...rest, is: 'absent', reason: 'Waiting', message };
 }
 
@@ -163,8 +163,8 @@ while True:
     if time.monotonic() >= deadline:
         names = ", ".join(hosts[:10]) + (f" and {len(hosts) - 10} more" if len(hosts) > 10 else "")
         sys.exit(
-            f"nova-compute has not started with the new release on: {names}. Bring each host back. "
-            "If it is powered off, run: openstack compute service set --down HOST nova-compute"
+            f"nova-compute has not started with the new release on: {names}. Start nova-compute on each host. "
+            "If a host is powered off, run: openstack compute service set --down HOST nova-compute"
         )
     time.sleep(2)
 `;

@@ -32,7 +32,7 @@ export function networksJob<Spec>(program: (scope: Scope<Spec>) => Program): Chi
         is: 'ready',
         settled: true,
         reason: 'NotNeeded',
-        message: 'OVN has all networks',
+        message: 'The OVN northbound database does not need to be resynchronized',
         by,
         ...(key?.['northbound'] === undefined ? {} : { learned: { jobs: { [id]: key } } }),
       };

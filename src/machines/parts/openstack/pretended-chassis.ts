@@ -46,7 +46,7 @@ def transact(*operations):
             except ValueError:
                 if more:
                     continue
-                raise ConnectionError('the southbound database broke off')
+                raise ConnectionError('The OVN southbound database closed the connection')
             wrong = [result for result in results or [{'error': 'no result'}] if result and 'error' in result]
             if wrong:
                 raise RuntimeError(json.dumps(wrong))
@@ -65,7 +65,7 @@ def enter():
         {'op': 'insert', 'table': 'Chassis', 'row': {'name': name, 'hostname': name, 'encaps': ['named-uuid', 'encap']}, 'uuid-name': 'chassis'},
         {'op': 'insert', 'table': 'Chassis_Private', 'row': {'name': name, 'chassis': ['named-uuid', 'chassis']}},
     )
-    print(f'{name} is a chassis of {host}, and carries nothing', flush=True)
+    print(f'Registered {name} as a simulated OVN chassis in {host}. It does not forward traffic.', flush=True)
 
 
 def live():

@@ -36,7 +36,7 @@ export function publicChildren(apis: readonly PublicApi[]): readonly Child<Cloud
       id: method.id,
       type: method.type,
       want: () => {
-        throw new Error(`${method.id} has no object of its own`);
+        throw new Error(`${method.id} is a group of objects and has no desired object itself`);
       },
     }),
     members: (scope) =>
@@ -87,7 +87,10 @@ function desiredChild(slot: Slot): Child<Cloud> {
 /** An object of an earlier spec stays unchanged until it has been replaced. */
 function obsoleteChild(slot: Slot): Child<Cloud> {
   const child = desiredChild(slot);
-  const removed = optional(child, () => ({ reason: 'NotNeeded', message: 'the catalog no longer refers to it' }));
+  const removed = optional(child, () => ({
+    reason: 'NotNeeded',
+    message: 'This endpoint is no longer published in the Keystone catalog',
+  }));
   return {
     ...child,
     foreign: () => [],
@@ -140,8 +143,8 @@ function checkCertificate(scope: Scope<Cloud>, slot: Slot): NotReady | undefined
   if (tlsSecretOf(slot.live) !== name) return updatePending;
   if (scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) !== undefined) return undefined;
   const message =
-    `its TLS certificate, Secret/${name}, does not exist; create the Secret, or set ` +
-    'endpoints.public.ingress.waitForCertificate to false if the controller provides the certificate';
+    `its TLS certificate, Secret/${name}, does not exist. Create the Secret, or set ` +
+    'spec.endpoints.public.ingress.waitForCertificate to false if the controller provides the certificate';
   return { reason: 'IngressCertificateMissing', message };
 }
 

@@ -11,7 +11,7 @@ import { catalogJob, catalogRemovalJob, type CatalogEntry } from './catalog.ts';
 /** DBCreated. `plain`: the databases of a service that has more than the one called like it. */
 export function databaseStep<Spec extends DatabaseSpec>(plain?: readonly string[]): Step<Spec, 'database'> {
   return {
-    about: `The ${plain === undefined ? 'database and its user' : 'databases and their user'} exist, with the present password.`,
+    about: `The ${plain === undefined ? 'database and the database user' : 'databases and the database user'} exist, and the user has the current password.`,
     needs: ['database'],
     apply: [databaseJob<Spec>(plain === undefined ? {} : { plain })],
   };
@@ -20,7 +20,7 @@ export function databaseStep<Spec extends DatabaseSpec>(plain?: readonly string[
 /** DBSynced. `plain`: as for `databaseStep`. */
 export function schemaStep<Spec extends DatabaseSpec>(part: Schema<Spec>): Step<Spec, 'database'> {
   return {
-    about: 'The schema is that of the image.',
+    about: 'The database schema is migrated to the version that the image requires.',
     needs: ['database'],
     apply: withMigrationBudget(schemaJob<Spec>(part)),
   };
@@ -37,7 +37,7 @@ export function onSchema<Spec extends DatabaseSpec>(
 /** Bootstrapped: it builds on nothing but Keystone. */
 export function catalogStep<Spec extends PublicSpec>(entry: CatalogEntry<Spec>): Step<Spec, 'identity'> {
   return {
-    about: 'Its user and its entry in the catalog exist.',
+    about: 'The service user and the catalog endpoints exist in Keystone.',
     needs: ['identity'],
     when: 'at once',
     apply: [catalogJob<Spec>(entry)],

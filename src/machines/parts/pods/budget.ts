@@ -32,6 +32,8 @@ export function budget<Spec>(part: {
     }),
   });
   return optional(besides(child), (scope) =>
-    part.replicas(scope.cr.spec) > 1 ? undefined : { reason: 'NotNeeded', message: 'there is one Pod at most' },
+    part.replicas(scope.cr.spec) > 1
+      ? undefined
+      : { reason: 'NotNeeded', message: 'A PodDisruptionBudget is not needed for fewer than two replicas' },
   );
 }

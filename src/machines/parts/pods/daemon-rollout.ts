@@ -52,7 +52,9 @@ export function onDeleteRollout(
   const outdated = desiredNumberScheduled - updatedNumberScheduled;
   const clauses = [
     `${ready} of ${total} nodes ready`,
-    ...(outdated > 0 ? [`${outdated} outdated: delete their Pods to update them`] : []),
+    ...(outdated > 0
+      ? [`outdated Pods: ${outdated} (the update strategy is OnDelete, so delete them to update them)`]
+      : []),
     ...(unreachable.length > 0 ? [describeUnreachable(unreachableNodes)] : []),
   ];
   return {
@@ -66,7 +68,7 @@ export function onDeleteRollout(
 const tooManyUnreachable = {
   reason: 'TooManyUnreachableNodes',
   message:
-    'the rollout does not skip more than half of the nodes; restore or delete the nodes, or raise nodeRollout.maxUnavailable',
+    'the rollout is blocked because more than half of the nodes are unreachable. Restore or delete these nodes, or increase spec.nodeRollout.maxUnavailable',
 };
 
 /** The change itself may be what disconnects the nodes, for example an Open vSwitch update. It must not reach them all. */

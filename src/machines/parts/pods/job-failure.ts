@@ -29,10 +29,10 @@ export function failure<Spec>(
   const failedAt = Date.parse(failed.lastTransitionTime ?? '');
   const retryAt = Number.isNaN(failedAt) ? scope.now : failedAt + pauseAfter(attempt);
   const trouble = troubleIn(pods);
-  const cause = trouble?.message ?? failed.message ?? failed.reason ?? 'no reason given';
+  const cause = trouble?.message ?? failed.message ?? failed.reason ?? 'no reason reported';
   const deadline =
     failed.reason === 'DeadlineExceeded' ? `, deadline of ${scope.settings.jobDeadlineSeconds} s exceeded` : '';
-  const message = `Job/${live.metadata.name} failed (try ${attempt}${deadline}): ${cause}; next try ${new Date(retryAt).toISOString()}`;
+  const message = `Job/${live.metadata.name} failed (attempt ${attempt}${deadline}): ${cause}; next attempt at ${new Date(retryAt).toISOString()}`;
   const base: Finding = {
     is: 'failed',
     settled: false,
@@ -44,10 +44,12 @@ export function failure<Spec>(
   };
   const asked = scope.asked('retry');
   if (asked !== undefined && live.metadata.annotations?.[Annotation.retriedFor] !== asked) {
-    return { ...base, ...replaced(live, `retry ${asked}`) };
+    return { ...base, ...replaced(live, `deleting the failed Job because a retry was requested (${asked})`) };
   }
   // mutation-site: failed-job-not-retried
-  return scope.now >= retryAt ? { ...base, ...replaced(live, `try ${attempt + 1}`) } : { ...base, wakeAt: retryAt };
+  return scope.now >= retryAt
+    ? { ...base, ...replaced(live, `deleting the failed Job to start attempt ${attempt + 1}`) }
+    : { ...base, wakeAt: retryAt };
 }
 
 /** The how-manieth try this Job is; people can write anything into an annotation. */

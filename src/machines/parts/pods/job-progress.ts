@@ -26,8 +26,12 @@ export function jobProgress<Spec>(
   const location = node === undefined ? '' : ` on Node/${node}`;
   const slow = `${name} has been running${location} since ${formatTime(since)}, which is unusually long`;
   if (!isMigration)
-    return { reason: 'JobSlow', message: `${slow}; it will be stopped and retried at ${formatTime(deadline)}`, since };
-  const message = `${slow}; migrations have no deadline, so check its log and the database for locks`;
+    return {
+      reason: 'JobSlow',
+      message: `${slow}. If it is still running at ${formatTime(deadline)}, it is stopped and retried`,
+      since,
+    };
+  const message = `${slow}. Migration Jobs have no deadline. Check the log of the Job, and check the database for locks`;
   return { reason: 'JobSlow', message, since, ...(scope.now < deadline ? { wakeAt: deadline } : { stalled: true }) };
 }
 

@@ -77,7 +77,7 @@ export function job<Spec>(task: Task<Spec>): Child<Spec> {
       const before = task.after?.look(scope);
       if (before?.settled === false) {
         const name = child.nameIn(scope);
-        const message = `Job/${name} waits for ${before.by.kind}/${before.by.name}`;
+        const message = `Job/${name} is waiting for ${before.by.kind}/${before.by.name}`;
         return { is: 'absent', settled: false, reason: 'Waiting', message, by: { kind: 'Job', name } };
       }
       const key = task.key(scope);
@@ -102,7 +102,7 @@ function heldBy<Spec>(scope: Scope<Spec>, child: Child<Spec>): 'at work' | Due |
   if (isOver) return pods.every(hasEnded) ? undefined : 'at work';
   if (live.metadata.deletionTimestamp !== undefined || hasStarted(pods)) return 'at work';
   if (!isOwn(live, objectFor(scope, child, child.id))) return undefined;
-  return replaced(live, 'it has not started, and another has to run before it').due;
+  return replaced(live, 'deleting the Job before it starts, because another Job must run first').due;
 }
 
 /** Complete or failed for good. */
@@ -180,35 +180,40 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
     };
   }
   if (holds) {
-    const message = `Job/${name} is there for what was wanted in between: what is wanted now has to run again`;
+    const message = `Job/${name} must run again, because it was started with different inputs after its last successful run`;
     const learned = { jobs: { [task.id]: overtake(recorded) } };
     return { is: 'lost', settled: false, reason: 'Superseded', message, by, learned };
   }
   const because = whyToRun(recorded, recorded === undefined ? [] : changed(bareKey(recorded)));
   const is = recorded === undefined ? 'absent' : 'lost';
   if (live === undefined) {
-    if (pods.length > 0) return waiting(by, `Pods of the old Job/${name} are still there`, 'PodsTerminating');
+    if (pods.length > 0)
+      return waiting(by, `Waiting for the Pods of the previous Job/${name} to be deleted`, 'PodsTerminating');
     const object = manifest(scope, task, child, wanted);
     const noted = recorded === undefined ? {} : { noted: { jobs: { [task.id]: overtake(recorded) } } };
     const due: Due = { verb: 'create', type: Builtin.Job, object, ...noted };
-    return { is, settled: false, reason: 'NotRun', message: `Job/${name} has to run: ${because}`, by, due };
+    return { is, settled: false, reason: 'NotRun', message: `Job/${name} must run because ${because}`, by, due };
   }
   if (live.metadata.deletionTimestamp !== undefined) {
-    return waiting(by, `the old Job/${name} is being deleted`, 'JobTerminating');
+    return waiting(by, `Waiting for the previous Job/${name} to be deleted`, 'JobTerminating');
   }
   const conflict = conflictWith(scope, child, live, objectFor(scope, child, task.id));
   if (conflict !== undefined) return conflict;
   const failed = conditionOf(live, 'Failed');
   if (!isFor) {
     if (!hasFinished(live) && hasStarted(pods)) {
-      return waiting(by, `Job/${name} still runs for what was wanted before (${because})`, 'OldRunActive');
+      return waiting(
+        by,
+        `Job/${name} is still running with its previous inputs. It will run again because ${because}`,
+        'OldRunActive',
+      );
     }
     return {
       ...replaced(live, because),
       is,
       settled: false,
       reason: 'KeyChanged',
-      message: `Job/${name} has to run again: ${because}`,
+      message: `Job/${name} must run again because ${because}`,
       by,
     };
   }
@@ -220,8 +225,15 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
     const isSeen = pods.some((pod) => isOfJob(pod, live) && hasEnded(pod));
     const until = Date.parse(complete.lastTransitionTime ?? '') + longestSilence;
     if (!isSeen && scope.now < until)
-      return { ...waiting(by, `Job/${name} has ended, and its Pod is not seen to yet`, 'PodNotSeen'), wakeAt: until };
-    const message = `it ended well, but did not say ${task.says?.what}`;
+      return {
+        ...waiting(
+          by,
+          `Job/${name} has completed, but the operator has not observed the result of its Pod yet`,
+          'PodNotSeen',
+        ),
+        wakeAt: until,
+      };
+    const message = `the container exited successfully, but its termination message does not contain ${task.says?.what}`;
     return failure(scope, live, { ...complete, reason: 'JobResultMissing', message }, pods, by);
   }
   if (complete !== undefined || (failed === undefined && isAnswered && hasSucceeded(live, pods))) {
@@ -242,7 +254,7 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
   if (conditionOf(live, 'Suspended') !== undefined) {
     // Not ours to undo: a queue may hold it until there is room.
     const message =
-      `Job/${name} is suspended, by a queue or by somebody; to let it run: ` +
+      `Job/${name} was suspended by a user or a Job queueing controller. To resume it, run: ` +
       `kubectl patch job ${name} --type merge -p '{"spec":{"suspend":false}}'`;
     return { is: 'progressing', settled: false, reason: 'JobSuspended', message, by, troubled: true, ...kept };
   }
@@ -251,7 +263,7 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
       is: 'progressing',
       settled: false,
       reason: trouble.reason,
-      message: `Job/${name} waits: ${trouble.message}`,
+      message: `Job/${name} is blocked: ${trouble.message}`,
       by: trouble.by,
       since: trouble.since,
       ...lasting(trouble, scope.now),
@@ -260,7 +272,7 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
   }
   const missing = missingPods(scope, Builtin.Job, live, pods);
   if (missing?.refusal !== undefined) {
-    const message = `Job/${name} waits: its Pod is not let in: ${missing.refusal}`;
+    const message = `Job/${name} cannot create its Pod: ${missing.refusal}`;
     const { refusal: _, ...rest } = missing;
     return { is: 'progressing', settled: false, message, by, ...notLetIn, ...rest, ...kept };
   }
@@ -293,9 +305,11 @@ function otherRun<Spec>(
 }
 
 function whyToRun(recorded: Key | undefined, changed: readonly string[]): string {
-  if (recorded === undefined) return 'it has not run yet';
-  if (changed.length > 0) return `${changed.join(' and ')} changed`;
-  return isOutlived(recorded) ? 'what it worked on was replaced' : 'another run was begun since it ran';
+  if (recorded === undefined) return 'it has not completed yet';
+  if (changed.length > 0) return `its inputs have changed (${changed.join(', ')})`;
+  return isOutlived(recorded)
+    ? 'the data that it last ran on was replaced or restored'
+    : 'another run was started after its last successful run';
 }
 
 function succeeded(by: Finding['by']): Finding {

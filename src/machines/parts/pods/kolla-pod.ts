@@ -100,7 +100,8 @@ const configDirectory = '/var/lib/kolla/config_files';
 /** Only keys that Kolla's set_configs knows: it ends on any other. */
 function configOf({ command, files = [], owned = {} }: KollaProgram): object {
   const bad = command.find((word) => !/^[-A-Za-z0-9_./:=,@%+]+$/.test(word));
-  if (bad !== undefined) throw new Error(`'${bad}' is not one word to kolla_start`);
+  if (bad !== undefined)
+    throw new Error(`The command argument '${bad}' contains characters that kolla_start cannot pass to the process`);
   return {
     command: command.join(' '),
     config_files: files.map(({ key, dest, owner }) => ({

@@ -138,12 +138,12 @@ export function membersState(live: KubeObject, pods: readonly KubeObject[], want
   const { replicas = 0, readyReplicas = 0 } = (live['status'] ?? {}) as Counts;
   const isOther = wantedReplicas(live) !== wanted;
   const isMinority = readyReplicas > 0 && !hasMajority(live, pods);
-  const message = isMinority ? `${state.message}, which is no majority` : state.message;
+  const message = isMinority ? `${state.message}, which is not a quorum` : state.message;
   return {
     ...state,
     complete: state.complete && !isOther,
     rolling: !isSeen(live) || isOther || replicas > wanted || hasOld || pods.some(isComingUp),
-    message: isOther ? `${message}; ${wanted} wanted` : message,
+    message: isOther ? `${message}; scaling to ${wanted}` : message,
   };
 }
 
@@ -161,8 +161,8 @@ export function missingMembers(live: KubeObject, pods: readonly KubeObject[]): T
   if (first === undefined) return undefined;
   const names = missing.map((pod) => `Pod/${pod.metadata.name} on Node/${String(pod['nodeName'])}`);
   const message =
-    `StatefulSet/${live.metadata.name} has no majority that is known to answer: nobody hears of ${names.join(' and ')}; ` +
-    'it goes on by itself when that ends, and to give a member up loses what only it has';
+    `StatefulSet/${live.metadata.name} has no confirmed quorum because of unreachable members: ${names.join(' and ')}. ` +
+    'The cluster recovers automatically when their nodes return. If you remove a member instead, you lose any data that only this member has';
   return { reason: 'MemberMissing', message, by: { kind: first.kind, name: first.metadata.name } };
 }
 

@@ -41,7 +41,9 @@ export function withMigrationBudget<Spec>(job: Child<Spec>): readonly Child<Spec
       }),
     }),
     (scope) =>
-      job.lock?.holds(scope) === undefined ? { reason: 'NotNeeded', message: 'no migration is running' } : undefined,
+      job.lock?.holds(scope) === undefined
+        ? { reason: 'NotNeeded', message: 'No database migration is running' }
+        : undefined,
   );
   return [job, { ...budget, look: (scope) => ({ ...budget.look(scope), beside: true }) }];
 }

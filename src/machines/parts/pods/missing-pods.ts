@@ -19,7 +19,15 @@ export function askedAgain(type: ResourceType, live: KubeObject, now: number): P
   // A timestamp in the future must not postpone the retry. The patch overwrites it.
   if (last <= now && now - last < askAgainMs) return { wakeAt: last + askAgainMs };
   const patch = { metadata: { annotations: { [Annotation.askedAgain]: new Date(now).toISOString() } } };
-  return { due: { verb: 'patch', type, ref: refOf(live), patch, why: 'it is to ask again for the Pod that it lacks' } };
+  return {
+    due: {
+      verb: 'patch',
+      type,
+      ref: refOf(live),
+      patch,
+      why: 'prompting Kubernetes to retry the creation of the missing Pod',
+    },
+  };
 }
 
 /**

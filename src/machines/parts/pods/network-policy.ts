@@ -24,9 +24,7 @@ export function ingressPolicy<Spec extends Walled>(): Child<Spec> {
     }),
   });
   return optional(besides(child), ({ cr }) =>
-    cr.spec.networkPolicy === undefined
-      ? { reason: 'NotNeeded', message: 'networkPolicy is not asked for' }
-      : undefined,
+    cr.spec.networkPolicy === undefined ? { reason: 'NotNeeded', message: 'spec.networkPolicy is not set' } : undefined,
   );
 }
 

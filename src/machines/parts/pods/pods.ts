@@ -101,8 +101,8 @@ export function lingering(pods: readonly KubeObject[], now: number): Trouble | n
   const { name } = first.pod.metadata;
   const node = String(first.pod['nodeName'] ?? '');
   const message =
-    `Pod/${name} was to end at ${first.since} and is still there; kubectl get node ${node} says how its node does: where ` +
-    `that is Ready, a finalizer may hold the Pod; where it is gone for good, kubectl delete node ${node}`;
+    `Pod/${name} has been stuck terminating since ${first.since}. Check its node with 'kubectl get node ${node}'. ` +
+    `If the node is Ready, check the Pod for finalizers. If the node is permanently lost, run 'kubectl delete node ${node}'`;
   return { reason: 'PodStuckTerminating', message, by: { kind: Builtin.Pod.kind, name } };
 }
 
@@ -126,7 +126,7 @@ export function notReady(
   const { name, uid = '' } = found.metadata;
   const message = `Pod/${name} on Node/${String(found['nodeName'])} is not ready`;
   const by = { kind: Builtin.Pod.kind, name };
-  return isUnheard(found) ? { message: `${message}: nobody hears of that node`, by } : { uid, message, by };
+  return isUnheard(found) ? { message: `${message} because the node is unreachable`, by } : { uid, message, by };
 }
 
 /**
@@ -180,7 +180,7 @@ function troubleOf(pod: KubeObject): Trouble | undefined {
     // The same in each of its phases: that it runs once more, and how long it waits this time, is no news.
     if (waiting?.reason === backOff || isDown(container, since)) return { ...again(at, container), by, since };
     if (waiting?.reason !== undefined && !['ContainerCreating', 'PodInitializing'].includes(waiting.reason)) {
-      const before = last === undefined ? '' : `; it ${ended(last)}`;
+      const before = last === undefined ? '' : `; the previous container ${ended(last)}`;
       return {
         reason: waiting.reason,
         message: `${at}: ${waiting.reason}${said(container, waiting.message)}${before}`,
@@ -212,7 +212,7 @@ function troubleOf(pod: KubeObject): Trouble | undefined {
   if (scheduled?.status === 'False') {
     return {
       reason: scheduled.reason ?? 'Unschedulable',
-      message: `${at} cannot be scheduled: ${scheduled.message ?? 'no reason given'}`,
+      message: `${at} cannot be scheduled: ${scheduled.message ?? 'no reason reported'}`,
       by,
       since: Date.parse(scheduled.lastTransitionTime ?? '') || undefined,
     };
@@ -232,7 +232,7 @@ function again(at: string, { restartCount = 0, lastState }: ContainerStatus): Om
   const reason = said !== 'OOMKilled' && (said === 'Error' || restartCount > 1) ? backOff : said;
   return {
     reason,
-    message: `${at}: ${reason}; it ${ended(last)}`,
+    message: `${at}: ${reason}; the container ${ended(last)}`,
     quotes: [last.message],
     ...(restartCount < hopeless ? {} : { isHopeless: true }),
   };
@@ -282,7 +282,7 @@ function said(container: ContainerStatus, message: string | undefined): string {
 function ended(terminated: NonNullable<ContainerState['terminated']>): string {
   const log = terminated.message?.trim();
   const what = terminated.reason === undefined || terminated.reason === 'Error' ? '' : ` (${terminated.reason})`;
-  return `ended with exit code ${terminated.exitCode ?? 'unknown'}${what}${log === undefined || log === '' ? '' : `: ${log}`}`;
+  return `exited with code ${terminated.exitCode ?? 'unknown'}${what}${log === undefined || log === '' ? '' : `: ${log}`}`;
 }
 
 /**

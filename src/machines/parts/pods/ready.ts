@@ -29,7 +29,7 @@ try:
 except ImportError:
     uwsgi = None
 if uwsgi and uwsgi.opt['module'].decode().split(':')[0] not in sys.modules:
-    raise ImportError('the application could not be loaded, for the reason above')
+    raise ImportError('The WSGI application failed to load. See the previous error.')
 `;
 
 /** A WSGI application, in Python: answers 204 while the database does, and tells the log when that changes. */
@@ -61,11 +61,11 @@ def application(environ, start_response):
     global lost
     found = problem()
     if (found is None) != (lost is None):
-        print('the database answers again' if found is None else f'the database is lost: {found}', file=sys.stderr)
+        print('The database is reachable again' if found is None else f'The database is unreachable: {found}', file=sys.stderr)
     lost = found
     if found is None:
         start_response('204 No Content', [])
         return []
     start_response('503 Service Unavailable', [('Content-Type', 'text/plain')])
-    return [b'the database is lost']
+    return [b'The database is unreachable']
 `;

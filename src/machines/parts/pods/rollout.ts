@@ -77,7 +77,7 @@ function failureIn({ type, reason = type, message = '', lastTransitionTime = '' 
   return { reason, message, ...(Number.isNaN(refusedAt) ? {} : { refusedAt }) };
 }
 
-const unseen = 'the change is not seen yet';
+const unseen = 'waiting for Kubernetes to process the latest change';
 
 /** How many answer; and where those are enough, what else there is to wait for. `hasOld`: of a template before. */
 function counted(status: Counts, wanted: number, word: 'ready' | 'available', hasOld: boolean): string {
@@ -86,8 +86,8 @@ function counted(status: Counts, wanted: number, word: 'ready' | 'available', ha
   const count = hasOld ? Math.max(0, answering - (replicas - updatedReplicas)) : answering;
   const text = `${Math.min(count, wanted)} of ${wanted} ${hasOld ? 'new ' : ''}replicas ${word}`;
   if (count < wanted) return text;
-  if (replicas > wanted) return `${text}; ${replicas - wanted} more still to end`;
-  return updatedReplicas < wanted ? `${text}; ${wanted - updatedReplicas} of them still to be replaced` : text;
+  if (replicas > wanted) return `${text}; surplus Pods left to terminate: ${replicas - wanted}`;
+  return updatedReplicas < wanted ? `${text}; outdated Pods left to update: ${wanted - updatedReplicas}` : text;
 }
 
 /** `hasOld`: whether it has Pods of a template before, where that is known better than by its revisions. */
@@ -123,7 +123,7 @@ export function daemonSetState(live: KubeObject): Rollout {
     message: !seen
       ? unseen
       : wanted === 0
-        ? `no node that it may run on has the label ${labelsOf(live)}`
+        ? `no eligible node has the label ${labelsOf(live)}`
         : `${Math.min(updatedNumberScheduled, numberAvailable)} of ${wanted} nodes ready`,
   };
 }

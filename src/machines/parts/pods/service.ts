@@ -48,7 +48,7 @@ export function service<Spec>(part: {
       // Otherwise only probes would tell, by a connection that is refused.
       if ((spec as { ipFamilies?: readonly string[] } | undefined)?.ipFamilies?.[0] !== 'IPv6')
         return { is: 'ready', settled: true, reason: 'Exists', message: `Service/${name} exists` };
-      const message = `Service/${name} has the address family IPv6, and the programs of this version listen on IPv4 alone`;
+      const message = `Service/${name} uses IPv6 as its primary IP family, but the operator supports only IPv4. Use a cluster whose primary Service IP family is IPv4`;
       return { is: 'failed', settled: false, stalled: true, reason: 'IPv6Unsupported', message };
     },
   });

@@ -148,7 +148,7 @@ function withClaims<Spec>(
   if (due?.verb !== 'create' && due?.verb !== 'apply') return found;
   const claim = claimToWaitFor(scope, set, id, ordinals);
   if (claim === undefined) return found;
-  const message = `StatefulSet/${set} waits for PersistentVolumeClaim/${claim}`;
+  const message = `StatefulSet/${set} is waiting for PersistentVolumeClaim/${claim}`;
   return due.verb === 'create' ? { ...rest, reason: 'Waiting', message } : rest;
 }
 
@@ -174,17 +174,23 @@ function remade(live: KubeObject, size: Quantity, areMembers: boolean): Due | un
   const now = templates[0]?.spec?.resources?.requests?.storage;
   const why =
     now !== undefined && storedMillis(now) !== storedMillis(size)
-      ? `its claim template asks for ${now}, wanted ${size}`
+      ? `its volume claim template must change from ${now} to ${size}`
       : areMembers && policy !== 'Parallel'
-        ? 'it makes one Pod after the other, and members of a cluster wait for each other'
+        ? 'its podManagementPolicy must change to Parallel for clustering'
         : undefined;
   if (why === undefined) return undefined;
-  return deletionOf(Builtin.StatefulSet, live, 'Orphan', `${why}; the Pods stay`);
+  return deletionOf(
+    Builtin.StatefulSet,
+    live,
+    'Orphan',
+    `recreating the StatefulSet because ${why}. Its Pods keep running`,
+  );
 }
 
 function replaceUnusableCertificate(live: KubeObject, pods: readonly KubeObject[], now: number): Due | undefined {
   const pod = findPodWithUnusableCertificate(live, pods, now);
-  const why = 'its certificate has expired or its CA was replaced, so new Pods cannot connect to it';
+  const why =
+    'replacing the Pod because its certificate has expired or its CA was replaced, so updated Pods cannot connect to it';
   return pod === undefined ? undefined : deletionOf(Builtin.Pod, pod, 'Background', why);
 }
 
@@ -195,8 +201,8 @@ function unstuck(live: KubeObject, pods: readonly KubeObject[]): Due | undefined
   if (pod === undefined) return undefined;
   const why =
     stuck === undefined
-      ? 'it is as was wanted before, and all others answer'
-      : 'it cannot come up, and the StatefulSet waits for it before it makes the one that is wanted now';
+      ? 'replacing the outdated Pod, because all other cluster members are ready'
+      : 'replacing the outdated Pod, because it is failing and blocks the rollout of the StatefulSet';
   // One that answers by now is to be taken in its turn.
   const { resourceVersion } = pod.metadata;
   return { ...deletionOf(Builtin.Pod, pod, 'Background', why), resourceVersion };

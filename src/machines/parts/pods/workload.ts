@@ -252,7 +252,7 @@ function judge<Spec>(
     return {
       is: 'progressing',
       settled,
-      message: `${at}: ${rollout.message}${refusal === undefined ? '' : `; a Pod is not let in: ${refusal}`}`,
+      message: `${at}: ${rollout.message}${refusal === undefined ? '' : `; cannot create a Pod: ${refusal}`}`,
       ...(refusal === undefined ? { reason } : notLetIn),
       ...unexplained,
       ...more,

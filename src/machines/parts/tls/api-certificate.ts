@@ -33,7 +33,7 @@ export function apiCertificate(...suffixes: readonly string[]): readonly Child<S
     renewal: (scope) => renewalOf(scope, offerFor(scope, names(scope))),
     rotate: {
       as: Certified.api,
-      unless: ({ tls }) => tls?.issuerRef && 'cert-manager issues this certificate; renew it with `cmctl renew`',
+      unless: ({ tls }) => tls?.issuerRef && 'cert-manager issues this certificate. Renew it with `cmctl renew`',
     },
   });
   const look = (scope: Scope<Secured>): Finding => {
@@ -81,10 +81,12 @@ function renewalOf(scope: Scope<Secured>, offer: Offer): Renewal {
   const served = servedBy(scope);
   const { digests = {} } = secretOf(scope, apiCertificateOf(scope)) ?? {};
   if (served === undefined || Object.keys(offer.keys).some((key) => digests[key] === undefined))
-    return { why: 'the certificate or its key is damaged' };
-  if (offer.authority !== served.authority) return { why: 'the CA has changed' };
+    return { why: 'reissuing the certificate because it or its key is damaged' };
+  if (offer.authority !== served.authority) return { why: 'reissuing the certificate because the CA has changed' };
   const wakeAt = offer.replaceAt(served.certificate);
-  return scope.now < wakeAt ? { wakeAt } : { why: 'the certificate is outdated or due for renewal' };
+  return scope.now < wakeAt
+    ? { wakeAt }
+    : { why: 'reissuing the certificate because it is outdated or due for renewal' };
 }
 
 /** An API that has a certificate loses no step for what is wrong with its next one. */
@@ -108,7 +110,7 @@ function read(id: string, nameOf: (scope: Scope<Secured>) => string | undefined)
       is: 'ready',
       settled: true,
       reason: 'NotNeeded',
-      message: 'it is only read',
+      message: 'The operator reads this Secret but does not manage it',
       by: { kind, name },
     }),
   };
@@ -132,9 +134,14 @@ export function certificateConditions(scope: Scope<Secured>): readonly Told[] {
 
 function expiry({ of, at, time, nearFrom }: End, now: number): Told {
   const type = 'CertificateExpiring';
-  if (now < nearFrom) return { type, status: 'False', reason: 'Valid', message: `${of} is good until ${time}` };
-  if (now >= at) return { type, status: 'True', reason: 'CertificateExpired', message: `${of} has ended at ${time}` };
-  return { type, status: 'True', reason: 'RenewalOverdue', message: `${of} ends at ${time}, and is not renewed` };
+  if (now < nearFrom) return { type, status: 'False', reason: 'Valid', message: `${of} is valid until ${time}` };
+  if (now >= at) return { type, status: 'True', reason: 'CertificateExpired', message: `${of} expired at ${time}` };
+  return {
+    type,
+    status: 'True',
+    reason: 'RenewalOverdue',
+    message: `${of} expires at ${time} and has not been renewed`,
+  };
 }
 
 export const certificateField = z

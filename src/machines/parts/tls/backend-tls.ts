@@ -56,7 +56,7 @@ export function backendChildren(apis: readonly PublicApi[]): readonly Child<Clou
       (isAsked(scope) &&
         askedOf([api], scope.cr.spec.endpoints?.public).length > 0 &&
         isCalledByTLS(securedOf(liveOf(scope, api))));
-    return some.some(isUsed) ? undefined : { reason: 'NotNeeded', message: 'no gateway calls by TLS' };
+    return some.some(isUsed) ? undefined : { reason: 'NotNeeded', message: 'No Gateway connects to the APIs over TLS' };
   };
   const trusted = applied<Cloud>({
     id: trustedId,
@@ -94,7 +94,7 @@ function policyFor(id: string, api: string, service: string): Child<Cloud> {
       const by = { kind: 'ConfigMap', name: childName(scope, trustedId) };
       // A stranger's of that name would say whom the gateway trusts.
       if (!hasOwn(scope, { id: trustedId, type: Builtin.ConfigMap, holds: 'nothing', name: by.name }))
-        return { unknown: { reason: 'Waiting', message: `ConfigMap/${by.name} is not made yet`, by } };
+        return { unknown: { reason: 'Waiting', message: `ConfigMap/${by.name} does not exist yet`, by } };
       const name = childName(scope, service);
       const spec = {
         targetRefs: [{ group: '', kind: 'Service', name, sectionName: 'api-tls' }],
@@ -117,7 +117,9 @@ function judge(policy: KubeObject): Judgement {
   if (said.length > 0 && no === undefined)
     return { is: 'ready', settled: true, reason: 'Ready', message: `${at} is accepted` };
   const why =
-    no === undefined ? 'no gateway has taken it' : `the gateway does not take it: ${no.reason}: ${no.message}`;
+    no === undefined
+      ? 'no Gateway has accepted the policy yet'
+      : `the Gateway did not accept the policy: ${no.reason}: ${no.message}`;
   return { is: 'progressing', settled: true, reason: 'PolicyNotAccepted', message: `${at}: ${why}` };
 }
 

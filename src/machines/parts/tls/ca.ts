@@ -25,9 +25,9 @@ export function certificateAuthority<Spec>(id: string, keyType: KeyType, unless:
     }),
     renewal: (scope) => {
       const ca = readCA(scope, id);
-      if (ca === undefined) return { why: 'the CA certificate or its key is damaged' };
+      if (ca === undefined) return { why: 'replacing the CA because its certificate or key is damaged' };
       const wakeAt = ca.renewAt;
-      return scope.now < wakeAt ? { wakeAt } : { why: 'the CA is due for renewal' };
+      return scope.now < wakeAt ? { wakeAt } : { why: 'replacing the CA because it is due for renewal' };
     },
   });
 }

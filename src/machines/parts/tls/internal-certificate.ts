@@ -85,21 +85,22 @@ function planLeaf<Spec>(scope: Scope<Spec>, part: InternalCertificate<Spec>, ca:
   // Without a valid certificate there is no working state to preserve.
   const hasNames = (part.dnsNames?.(scope) ?? []).every((dnsName) => leaf?.names.includes(dnsName));
   if (leaf === undefined || issuer === undefined || !hasKey || !hasNames || secret?.unfit !== undefined)
-    return reissue('the certificate, its key or its CA bundle is damaged');
+    return reissue('reissuing the certificate because it, its key or its CA bundle is damaged');
   const expiry = expiryOf(chain);
-  if (now >= expiry || now < leaf.notBefore) return reissue('the certificate has expired or is not valid yet');
+  if (now >= expiry || now < leaf.notBefore)
+    return reissue('reissuing the certificate because it has expired or is not valid yet');
 
   const waitFor = (pod: KubeObject, what: string): Partial<Finding> => ({
     message: `Secret/${name}: the CA rollover is waiting for the replacement of Pod/${pod.metadata.name}, which ${what}`,
   });
   if (!authorities.some(({ pem }) => pem === current.pem)) {
-    const renewal = { why: 'the new CA is added to the bundle', keys: bundle(...previous) };
+    const renewal = { why: 'adding the new CA to the trust bundle', keys: bundle(...previous) };
     return { keys, renewal, isUntrusted: true };
   }
   if (issuer.pem !== current.pem) {
     const [oldID, newID] = [shortKeyID(issuer.subjectKeyID), shortKeyID(current.subjectKeyID)];
     const pod = findPod(scope, ({ trusts }) => trusts.includes(oldID) && !trusts.includes(newID));
-    if (pod === undefined) return reissue('all Pods trust the new CA');
+    if (pod === undefined) return reissue('reissuing the certificate with the new CA, which all Pods now trust');
     const isOverdue = now >= expiry - lifetime.renewBefore / 2;
     const waiting = {
       ...waitFor(pod, 'does not trust the new CA'),
@@ -109,11 +110,15 @@ function planLeaf<Spec>(scope: Scope<Spec>, part: InternalCertificate<Spec>, ca:
   }
 
   const wakeAt = renewalTime(now, leaf, lifetime, [current]);
-  if (now >= wakeAt) return reissue('the certificate is due for renewal');
+  if (now >= wakeAt) return reissue('reissuing the certificate because it is due for renewal');
   if (authorities.length === 1) return { keys, renewal: { wakeAt } };
   const previousIDs = previous.map(({ subjectKeyID }) => shortKeyID(subjectKeyID));
   const pod = findPod(scope, ({ leaves }) => leaves.some(({ issuerID }) => previousIDs.includes(issuerID)));
-  if (pod === undefined) return { keys, renewal: { why: 'no Pod uses the previous CA', keys: bundle() } };
+  if (pod === undefined)
+    return {
+      keys,
+      renewal: { why: 'removing the previous CA from the trust bundle, because no Pod uses it', keys: bundle() },
+    };
   return { keys, renewal: { wakeAt: now + pollMs }, waiting: waitFor(pod, 'has a certificate of the previous CA') };
 }
 

@@ -31,7 +31,9 @@ export function issued(names: (scope: Scope<Secured>) => readonly string[]): Chi
     judge,
   });
   return optional(child, ({ cr }) =>
-    cr.spec.tls?.issuerRef === undefined ? { reason: 'NotNeeded', message: 'no issuer is named' } : undefined,
+    cr.spec.tls?.issuerRef === undefined
+      ? { reason: 'NotNeeded', message: 'spec.tls.issuerRef is not set' }
+      : undefined,
   );
 }
 
@@ -56,7 +58,7 @@ function judge({ cr }: Scope<Secured>, live: KubeObject): Judgement {
   const [[ready], [issuing]] = [currentOf(live, conditions, 'Ready'), currentOf(live, conditions, 'Issuing')];
   if (ready?.status === 'True')
     return { is: 'ready', settled: true, reason: 'Ready', message: `${at} is signed by ${issuer}` };
-  const said = (issuing ?? ready)?.message?.slice(0, 300) ?? 'cert-manager has not looked at it';
-  const message = `${at} waits for ${issuer} to sign it: ${said}`;
+  const said = (issuing ?? ready)?.message?.slice(0, 300) ?? 'cert-manager has not reported a status yet';
+  const message = `${at} is waiting to be signed by ${issuer}: ${said}`;
   return { is: 'blocked', settled: false, reason: 'CertificatePending', message, stalled: issuing?.status === 'False' };
 }

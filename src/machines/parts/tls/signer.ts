@@ -52,7 +52,7 @@ function byAuthority(scope: Scope<Secured>, names: readonly string[]): Offer {
     },
     authority,
     replaceAt: (served) => (isCurrent(served) ? renewalTime(scope.now, served, lifetime, chain) : 0),
-    fault: faultOf(scope, name, 'named in spec.tls.caSecretName', chain, cannotSign(chain)),
+    fault: faultOf(scope, name, 'spec.tls.caSecretName', chain, cannotSign(chain)),
   };
 }
 
@@ -85,9 +85,10 @@ export function lifetimeOf({ cr }: Scope<Secured>): Lifetime {
 
 function cannotSign(chain: readonly CertificateView[]): string | undefined {
   const [none, root] = [chain.find(({ isAuthority }) => !isAuthority), chain.at(-1)];
-  if (none !== undefined) return `'${none.subject}' is no authority: that takes CA:TRUE and the key usage keyCertSign`;
+  if (none !== undefined)
+    return `'${none.subject}' is not a CA certificate. A CA certificate requires CA:TRUE and the key usage keyCertSign`;
   if (root?.issuer === root?.subject) return undefined;
-  return `'${root?.subject}' is signed by '${root?.issuer}', who is not there: add that certificate as 'ca.crt'`;
+  return `the certificate chain is incomplete: '${root?.subject}' is signed by '${root?.issuer}'. Add the certificate of that CA to the key 'ca.crt'`;
 }
 
 function byIssuer(scope: Scope<Secured>, names: readonly string[]): Offer {
@@ -101,11 +102,12 @@ function byIssuer(scope: Scope<Secured>, names: readonly string[]): Offer {
   const unfit = (): string | undefined => {
     const has = chain[0]?.names ?? [];
     const lacking = names.filter((one) => !has.includes(one));
-    if (lacking.length > 0) return `it is for ${has.join(', ') || 'no name'}, and not for ${lacking.join(', ')}`;
+    if (lacking.length > 0)
+      return `the certificate is valid for ${has.join(', ') || 'no DNS name'}, but not for ${lacking.join(', ')}`;
     if (trusted.some(({ pem }) => pem === chain.at(-1)?.pem)) return cannotSign(chain.slice(1));
-    const signed = `it is signed by '${chain.at(-1)?.issuer}', who is not in the key 'ca.crt'`;
+    const signed = `the certificate is signed by the CA '${chain.at(-1)?.issuer}', which is missing from the key 'ca.crt'`;
     return caSecretName === name
-      ? `${signed}; write in tls.caSecretName a Secret that has it there`
+      ? `${signed}. Set spec.tls.caSecretName to a Secret whose 'ca.crt' contains this CA`
       : `${signed} of Secret/${caSecretName}`;
   };
   return {
@@ -117,7 +119,7 @@ function byIssuer(scope: Scope<Secured>, names: readonly string[]): Offer {
     },
     authority,
     replaceAt: ({ pem }) => (pem === chain[0]?.pem ? Infinity : 0),
-    fault: faultOf(scope, name, 'which cert-manager writes', chain, unfit()),
+    fault: faultOf(scope, name, 'issued by cert-manager', chain, unfit()),
   };
 }
 
@@ -144,12 +146,16 @@ function faultOf(
   chain: readonly CertificateView[],
   unfit: string | undefined,
 ): Fault | undefined {
-  const [by, at] = [{ kind: 'Secret', name }, `Secret/${name}, ${whose}`];
+  const [by, at] = [{ kind: 'Secret', name }, `Secret/${name} (${whose})`];
   const secret = secretOf(scope, name);
   if (secret === undefined) {
     if (scope.lookup.isUnread(Builtin.Secret, { namespace: scope.namespace, name }))
-      return { reason: 'SecretUnreadable', message: `${at}, was not read yet, or may not be`, by };
-    return { reason: 'SecretNotFound', message: `${at}, does not exist`, by };
+      return {
+        reason: 'SecretUnreadable',
+        message: `${at} has not been read yet, or the operator lacks permission to read it`,
+        by,
+      };
+    return { reason: 'SecretNotFound', message: `${at} does not exist`, by };
   }
   const invalid = (why: string): Fault => ({
     reason: 'CertificateInvalid',
@@ -157,24 +163,25 @@ function faultOf(
     by,
     stalled: true,
   });
-  if (chain.length === 0) return invalid("the key 'tls.crt' holds no certificates in PEM, or more than 8 KiB of them");
+  if (chain.length === 0)
+    return invalid("the key 'tls.crt' must contain PEM-encoded certificates of at most 8 KiB in total");
   const isNotPem = (key: string): boolean => secret.unfit?.includes(key) === true;
   if (secret.certificates?.hasKey !== true) {
     return invalid(
       isNotPem('tls.key')
-        ? "the key 'tls.key' is not an unencrypted private key in PEM format; replace it"
-        : "the key 'tls.key' does not hold the private key of its first certificate",
+        ? "the key 'tls.key' is not an unencrypted private key in PEM format. Replace it"
+        : "the key 'tls.key' does not match the first certificate in 'tls.crt'",
     );
   }
   if (unfit !== undefined && isNotPem('ca.crt') && secret.certificates.authorities.length === 0)
-    return invalid(`the key 'ca.crt' holds no certificates in PEM format; ${unfit}`);
+    return invalid(`the key 'ca.crt' contains no certificates in PEM format; ${unfit}`);
   const end = endOf(chain, lifetimeOf(scope));
   if (end !== undefined && end.at <= scope.now)
-    return { reason: 'CertificateExpired', message: `${at}: ${end.of} has ended at ${end.time}`, by, stalled: true };
+    return { reason: 'CertificateExpired', message: `${at}: ${end.of} expired at ${end.time}`, by, stalled: true };
   if (unfit !== undefined) return invalid(unfit);
   const wakeAt = Math.max(...chain.map(({ notBefore }) => notBefore));
   if (wakeAt <= scope.now) return undefined;
-  const message = `${at}: it is not valid before ${new Date(wakeAt).toISOString()}`;
+  const message = `${at}: the certificate is not valid before ${new Date(wakeAt).toISOString()}`;
   return { reason: 'CertificatePending', message, by, wakeAt: Math.min(wakeAt, scope.now + 60_000) };
 }
 
@@ -198,7 +205,9 @@ export function endOf(chain: readonly CertificateView[], { renewBefore }: Lifeti
   const first = chain.findLast(({ notAfter }) => notAfter === at);
   if (first === undefined) return undefined;
   return {
-    of: first.isAuthority ? `the authority '${first.subject}'` : `the certificate for ${first.names[0] ?? 'no name'}`,
+    of: first.isAuthority
+      ? `The CA certificate '${first.subject}'`
+      : `The certificate for ${first.names[0] ?? 'an unnamed host'}`,
     at,
     time: `${new Date(at).toISOString().slice(0, 19)}Z`,
     nearFrom:
