@@ -202,11 +202,8 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
   const failed = conditionOf(live, 'Failed');
   if (!isFor) {
     if (!hasFinished(live) && hasStarted(pods)) {
-      return waiting(
-        by,
-        `Job/${name} is still running with its previous inputs. It will run again because ${because}`,
-        'OldRunActive',
-      );
+      const message = `Job/${name} is still running with its previous inputs. It will run again because ${because}`;
+      return waiting(by, message, 'OldRunActive');
     }
     return {
       ...replaced(live, because),
@@ -224,15 +221,8 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
     // The watch of Pods may have been silent for a while; what the Pod said is known once its end is.
     const isSeen = pods.some((pod) => isOfJob(pod, live) && hasEnded(pod));
     const until = Date.parse(complete.lastTransitionTime ?? '') + longestSilence;
-    if (!isSeen && scope.now < until)
-      return {
-        ...waiting(
-          by,
-          `Job/${name} has completed, but the operator has not observed the result of its Pod yet`,
-          'PodNotSeen',
-        ),
-        wakeAt: until,
-      };
+    const unseen = `Job/${name} has completed, but the operator has not observed the result of its Pod yet`;
+    if (!isSeen && scope.now < until) return { ...waiting(by, unseen, 'PodNotSeen'), wakeAt: until };
     const message = `the container exited successfully, but its termination message does not contain ${task.says?.what}`;
     return failure(scope, live, { ...complete, reason: 'JobResultMissing', message }, pods, by);
   }
