@@ -4,6 +4,8 @@ import { dirname } from 'node:path';
 import { build } from 'esbuild';
 import { stringify } from 'yaml';
 import { renderCliReference } from '../src/cli/run.ts';
+import { renderFlagReference } from '../src/flags.ts';
+import { renderAnnotationReference } from '../src/machines/engine/documents/annotations.ts';
 import { crdFor } from '../src/machines/engine/documents/crd.ts';
 import { imagePolicyFor } from '../src/machines/engine/documents/image-policy.ts';
 import { leaseRules, ownRules, rulesFor, type PolicyRule } from '../src/machines/engine/documents/rbac.ts';
@@ -13,6 +15,8 @@ import { defaultSettings } from '../src/machines/engine/settings.ts';
 import { GROUP } from '../src/machines/engine/resource.ts';
 import { troubleshooting } from '../src/machines/engine/documents/troubleshooting.ts';
 import { kinds } from '../src/machines/index.ts';
+import { renderMetricsReference } from '../src/runtime/serving/metrics-reference.ts';
+import { systemClock } from '../src/runtime/system.ts';
 import { graphOf } from '../src/web/diagram/graph.ts';
 import { mermaidOf } from '../src/web/diagram/mermaid.ts';
 import { renderSvg } from '../src/web/diagram/svg.ts';
@@ -88,9 +92,12 @@ files.set(
   }),
 );
 files.set('docs/reference/crds.md', referenceFor(kinds));
-files.set('docs/troubleshooting/condition-reasons.md', troubleshooting());
 files.set('docs/reference/cli.md', await renderCliReference());
 files.set('docs/reference/ports.md', reachFor(kinds));
+files.set('docs/reference/operator-flags.md', renderFlagReference());
+files.set('docs/reference/metrics.md', renderMetricsReference(systemClock));
+files.set('docs/reference/annotations.md', renderAnnotationReference(kinds));
+files.set('docs/troubleshooting/condition-reasons.md', troubleshooting(titleOf));
 for (const kind of kinds) {
   const graph = graphOf(kind);
   const path = `visualizations/${kind.declaration.kind.toLowerCase()}`;
@@ -134,6 +141,11 @@ if (check && stale.length > 0) {
   process.exitCode = 1;
 } else {
   console.log(check ? `${files.size} generated files are fresh` : `wrote ${stale.length} of ${files.size} files`);
+}
+
+/** Returns the title of a documentation page, given its path in docs/. */
+function titleOf(page: string): string {
+  return /^# (.+)$/m.exec(read(`docs/${page}`) ?? '')?.[1] ?? page;
 }
 
 function read(path: string): string | undefined {

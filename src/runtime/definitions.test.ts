@@ -27,7 +27,7 @@ describe('the definitions of our kinds', () => {
     const found = await definitionsOf(cloud.admin, kinds);
     expect(found).toEqual({ missing: [name], ending: [] });
     tellOfDefinitions(log, found);
-    expect(lines).toMatchObject([{ level: 'warn', msg: mentioning(name, 'kubectl apply -k crds/') }]);
+    expect(lines).toMatchObject([{ level: 'warn', msg: mentioning(name, 'kubectl apply --server-side -k crds/') }]);
     cloud.world.stop();
   });
 
@@ -59,7 +59,7 @@ describe('the definitions of our kinds', () => {
     const operator = await cloud.start({ log });
     const isReadyToWork = cachesAreSynced(() => operator.caches.reflectors);
     await cloud.clock.advance(200_000);
-    expect(isReadyToWork()).toMatch(mentions(name, 'kubectl apply -k crds/'));
+    expect(isReadyToWork()).toMatch(mentions(name, 'kubectl apply --server-side -k crds/'));
     expect(lines.filter(({ reason }) => reason?.includes(name))).toHaveLength(1);
     expect(lines.filter(({ err }) => err !== undefined)).toEqual([]);
     await cloud.admin.create(Builtin.CustomResourceDefinition, crdFor(memcached));

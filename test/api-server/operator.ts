@@ -50,7 +50,7 @@ export class OperatorProcess {
       kubeconfig,
       ...(namespace === undefined ? [] : ['--operator-namespace', namespace]),
       ...(only === undefined ? [] : ['--namespace', only]),
-      ...(leaderElect ? [] : ['--no-leader-elect']),
+      ...(leaderElect ? [] : ['--leader-elect=false']),
       '--http-port',
       '0',
       '--log-format',

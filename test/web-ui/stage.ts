@@ -218,7 +218,9 @@ export function crowd(count: number): OperatorView {
   const crs = Array.from({ length: count }, (_, index): KubeObject => {
     const state = states[index % 7 === 0 ? 1 + (index % 2) : 0] ?? 'Ready';
     const isReady = state === 'Ready';
-    const message = isReady ? 'every step is done and works' : `Deployment/cache-${index}: 0 of 1 replicas available`;
+    const message = isReady
+      ? 'All steps are complete and healthy'
+      : `Deployment/cache-${index}: 0 of 1 replicas available`;
     return {
       apiVersion: `${GROUP}/${VERSION}`,
       kind: 'Memcached',

@@ -76,7 +76,7 @@ const adopted = () => cloud.cr('MariaDB', 'mariadb')?.metadata.annotations?.['op
 describe('kubectl openstack adopt', () => {
   it('shows what is in the way, and has nothing taken over before somebody says yes', async () => {
     const root = await there(Builtin.Secret, 'mariadb-root-password');
-    await stuckOn('Secret/mariadb-root-password was not made by this resource: nothing proves it');
+    await stuckOn('Secret/mariadb-root-password already exists and has no valid ownership signature');
     expect(await say('adopt', 'mariadb/mariadb')).toBe(1);
     expect(out).toContain(root.metadata.uid);
     expect(out).toContain('Secret/mariadb-root-password');
@@ -88,7 +88,7 @@ describe('kubectl openstack adopt', () => {
     const data = await there(Builtin.PersistentVolumeClaim, 'data-mariadb-0', marked('MariaDB/mariadb'));
     await there(Builtin.Secret, 'keystone-db-password', marked('Keystone/keystone'));
     await there(Builtin.Secret, 'mariadb-proven', marked('MariaDB/mariadb', 'key1:abc'));
-    await stuckOn('Secret/mariadb-root-password was not made by this resource');
+    await stuckOn('Secret/mariadb-root-password already exists and has no valid ownership signature');
     expect(await say('adopt', 'mariadb', '--yes')).toBe(0);
     expect(adopted()).toBe(
       `Secret/mariadb-root-password=${root.metadata.uid},PersistentVolumeClaim/data-mariadb-0=${data.metadata.uid}`,
@@ -100,7 +100,7 @@ describe('kubectl openstack adopt', () => {
 
   it('hands the object over, for which one needs the right to change it', async () => {
     await there(Builtin.Secret, 'mariadb-root-password');
-    await stuckOn('Secret/mariadb-root-password was not made by this resource');
+    await stuckOn('Secret/mariadb-root-password already exists and has no valid ownership signature');
     expect(await say('adopt', 'mariadb/mariadb')).toBe(1);
     const annotations = () => cloud.get(Builtin.Secret, 'mariadb-root-password')?.metadata.annotations;
     expect(annotations()).toBeUndefined();
@@ -112,7 +112,7 @@ describe('kubectl openstack adopt', () => {
     await there(Builtin.Secret, 'mariadb-root-password', marked('MariaDB/mariadb', 'lost:abc'));
     await there(Builtin.PersistentVolumeClaim, 'data-mariadb-0', marked('MariaDB/mariadb', 'lost:def'));
     await there(Builtin.Secret, 'mariadb-proven', marked('MariaDB/mariadb', 'mine:abc'));
-    await stuckOn('Secret/mariadb-root-password bears the proof of another key');
+    await stuckOn('Secret/mariadb-root-password was signed with a different key');
     says = true;
     expect(await say('adopt', 'mariadb/mariadb')).toBe(0);
     expect(

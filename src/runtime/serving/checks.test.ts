@@ -30,7 +30,9 @@ describe('the checks', () => {
 
   it('name the types that the cluster does not know, and the command that brings them, synced before or not', () => {
     const reflectors = [watch(Builtin.Pod, false, 5), watch(Builtin.Deployment, true, 5, false)];
-    expect(cachesAreSynced(() => reflectors)()).toMatch(mentions('deployments.apps', 'kubectl apply -k crds/'));
+    expect(cachesAreSynced(() => reflectors)()).toMatch(
+      mentions('deployments.apps', 'kubectl apply --server-side -k crds/'),
+    );
   });
 
   it.each([

@@ -4,7 +4,7 @@ import { nodesStatus } from '../../machines/engine/status/nodes.ts';
 import { storedStatus } from '../../machines/engine/status/stored.ts';
 
 /** Those that people alert on. */
-const told = new Set([
+export const exportedConditions = new Set([
   'Ready',
   'Available',
   'Stalled',
@@ -14,15 +14,34 @@ const told = new Set([
   'RotationPending',
 ]);
 
-const help = {
-  openstack_operator_resources: 'Number of custom resources in each state.',
-  openstack_operator_resource_condition: 'Whether a condition of a resource is True (1) or not (0).',
-  openstack_operator_resource_unavailable_seconds:
-    'Time since a previously Ready resource became unavailable, in seconds. The value is 0 while it is available.',
-  openstack_operator_resource_job_failures: 'Number of consecutive failures of a Job.',
-  openstack_operator_nodes: 'Number of nodes that are labeled for a resource, including unreachable nodes.',
-  openstack_operator_nodes_ready: 'Number of nodes that are labeled for a resource and are reachable and ready.',
-  openstack_operator_node_unreachable: 'Reports each unreachable node of a resource. The value is always 1.',
+const resourceLabels = ['kind', 'namespace', 'name'];
+
+export const resourceMetrics = {
+  openstack_operator_resources: { help: 'Number of custom resources in each state.', labelNames: ['kind', 'state'] },
+  openstack_operator_resource_condition: {
+    help: 'Whether a condition of a resource is True (1) or not (0).',
+    labelNames: [...resourceLabels, 'condition'],
+  },
+  openstack_operator_resource_unavailable_seconds: {
+    help: 'Time since a previously Ready resource became unavailable, in seconds. The value is 0 while it is available.',
+    labelNames: resourceLabels,
+  },
+  openstack_operator_resource_job_failures: {
+    help: 'Number of consecutive failures of a Job.',
+    labelNames: [...resourceLabels, 'job'],
+  },
+  openstack_operator_nodes: {
+    help: 'Number of nodes that are labeled for a resource, including unreachable nodes.',
+    labelNames: resourceLabels,
+  },
+  openstack_operator_nodes_ready: {
+    help: 'Number of nodes that are labeled for a resource and are reachable and ready.',
+    labelNames: resourceLabels,
+  },
+  openstack_operator_node_unreachable: {
+    help: 'Reports each unreachable node of a resource. The value is always 1.',
+    labelNames: [...resourceLabels, 'node'],
+  },
 } as const;
 
 /**
@@ -34,7 +53,7 @@ export function standingMetrics(
   all: (kind: Kind) => readonly KubeObject[],
   now: number,
 ): string {
-  const lines: Record<keyof typeof help, string[]> = {
+  const lines: Record<keyof typeof resourceMetrics, string[]> = {
     openstack_operator_resources: [],
     openstack_operator_resource_condition: [],
     openstack_operator_resource_unavailable_seconds: [],
@@ -54,7 +73,7 @@ export function standingMetrics(
       const resource = `kind="${kind}",namespace="${namespace}",name="${name}"`;
       let since = now;
       for (const { type, status: is, lastTransitionTime } of status?.conditions ?? []) {
-        if (!told.has(type)) continue;
+        if (!exportedConditions.has(type)) continue;
         lines.openstack_operator_resource_condition.push(`{${resource},condition="${type}"} ${is === 'True' ? 1 : 0}`);
         if (type === 'Available' && is === 'False' && state === 'Degraded') since = Date.parse(lastTransitionTime);
       }
@@ -73,7 +92,7 @@ export function standingMetrics(
   }
   return Object.entries(lines)
     .map(([metric, values]) => {
-      const about = `# HELP ${metric} ${help[metric as keyof typeof help]}\n# TYPE ${metric} gauge\n`;
+      const about = `# HELP ${metric} ${resourceMetrics[metric as keyof typeof resourceMetrics].help}\n# TYPE ${metric} gauge\n`;
       return about + values.map((value) => `${metric}${value}\n`).join('');
     })
     .join('');

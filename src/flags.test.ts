@@ -1,0 +1,32 @@
+import { expect, it, vi } from 'vitest';
+import { parseFlags } from './flags.ts';
+
+it.each([
+  [[], true],
+  [['--leader-elect'], true],
+  [['--leader-elect=true'], true],
+  [['--leader-elect=false'], false],
+])('parses %j as leaderElect=%s', (args, expected) => {
+  expect(parseFlags(args).leaderElect).toBe(expected);
+});
+
+it('accepts an empty list of allowed images', () => {
+  expect(parseFlags(['--allowed-images=']).allowedImages).toEqual([]);
+});
+
+it('collects repeated flags', () => {
+  expect(parseFlags(['--file', 'a.yaml', '--file', 'b.yaml']).file).toEqual(['a.yaml', 'b.yaml']);
+});
+
+it.each(['--leader-elect=no', '--workers=0', '--namespace=a,b', '--allowed-images=nginx', '--release=1999.1'])(
+  'rejects %s',
+  (argument) => {
+    const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    try {
+      expect(() => parseFlags([argument])).toThrow(argument.split('=')[0]);
+      expect(write).toHaveBeenCalledWith(expect.stringMatching(/^Error: /));
+    } finally {
+      write.mockRestore();
+    }
+  },
+);
