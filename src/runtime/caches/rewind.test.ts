@@ -122,7 +122,7 @@ describe('What is known, once etcd was put back', () => {
     await clock.advance(0);
     expect([isSettled, lists, noticed, mended]).toEqual([true, 1, 1, 1]);
     expect(rewind.problem).toBeUndefined();
-    expect(logged('warn')).toMatchObject([{ why: 'first proof' }]);
+    expect(logged('warn')).toMatchObject([{ cause: 'first proof' }]);
   });
 
   it('is not acted on while the API server lists what was undone, and a person is told what to do', async () => {
