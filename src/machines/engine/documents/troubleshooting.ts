@@ -1,4 +1,5 @@
-import { remedies, type Remedy } from '../status/remedies.ts';
+import { remedies } from '../status/remedies.ts';
+import type { Remedy } from '../status/remedy.ts';
 
 const placeholders = `| Placeholder | Meaning | Example |
 | --- | --- | --- |

@@ -1,26 +1,5 @@
-/** What to do about a reason. */
-export interface Remedy {
-  /** Only a person can mend it, whatever else the status says. */
-  readonly isForPeople?: true;
-  /** In one sentence. */
-  readonly about: string;
-  /**
-   * `$NS`, `$OBJECT` (as `pod/keystone-api-0`), `$CONTAINER` (as `-c api`), `$RESOURCE` (as `keystone/keystone`) and
-   * `$SPEC` (whose spec decides: the control plane that made it, if one did) and `$OPERATOR` (the namespace where that runs)
-   * stand for what is concerned.
-   */
-  readonly commands: readonly string[];
-  /** Where more is said of it, from the folder docs. */
-  readonly more?: string;
-}
-
-const logs = 'kubectl -n $NS logs $OBJECT $CONTAINER --tail=50';
-const before = 'kubectl -n $NS logs $OBJECT $CONTAINER --previous';
-const describe = 'kubectl -n $NS describe $OBJECT';
-const retry = 'kubectl openstack retry -n $NS $RESOURCE';
-const edit = 'kubectl -n $NS edit $SPEC';
-const explained = 'kubectl -n $NS describe $RESOURCE';
-const issuers = 'kubectl -n $NS get certificates,certificaterequests,issuers,clusterissuers -o wide';
+import { podRemedies } from './pod-remedies.ts';
+import { describe, edit, explained, issuers, logs, retry, type Remedy } from './remedy.ts';
 
 const renewal: Remedy = {
   isForPeople: true,
@@ -28,16 +7,6 @@ const renewal: Remedy = {
     'A certificate has expired or its renewal is overdue. If the message names a Pod, resume or repair the resource of that Pod so that the CA rotation can continue. Otherwise, check why the issuer does not renew the certificate, or store a new CA in its Secret.',
   commands: [issuers, edit],
   more: 'secure/tls.md',
-};
-const image: Remedy = {
-  about:
-    'The node cannot pull the container image. Check the image name, the image pull Secret, and that the registry is reachable.',
-  commands: [describe],
-};
-const memory: Remedy = {
-  about:
-    'The container was killed because it ran out of memory. Raise its memory limit in the `resources` field of the spec.',
-  commands: [describe, edit],
 };
 const server: Remedy = {
   about:
@@ -53,53 +22,7 @@ const refused: Remedy = {
 /** By the reason of a condition; one for each that a person can do something about. */
 export const remedies: Readonly<Record<string, Remedy>> = {
   // Pods
-  CrashLoopBackOff: {
-    about: 'The container keeps crashing. Check the logs of its previous run.',
-    commands: [before, describe],
-  },
-  Degraded: {
-    about:
-      'A Pod is not ready. This is expected shortly after the Pod starts. If it stays unready, check its logs and Events.',
-    commands: [logs, describe],
-  },
-  Error: { about: 'The container exited with an error. Check its logs.', commands: [logs, describe] },
-  OOMKilled: memory,
-  ErrImagePull: image,
-  ImagePullBackOff: image,
-  InvalidImageName: {
-    isForPeople: true,
-    about: 'The container image name is not valid. Correct the image in the spec.',
-    commands: [edit],
-  },
-  CreateContainerConfigError: {
-    about:
-      'A Secret or ConfigMap that the Pod uses does not exist or lacks a key. The Events of the Pod name the object.',
-    commands: [describe],
-  },
-  CreateContainerError: {
-    about: 'The node cannot create the container. Check the Events of the Pod for the cause.',
-    commands: [describe],
-  },
-  RunContainerError: {
-    about: 'The node cannot start the container. Check the Events of the Pod for the cause.',
-    commands: [describe],
-  },
-  Evicted: {
-    about:
-      'The Pod was evicted because its node ran out of memory or disk space. Free up resources on the node, or raise the resource requests of the Pod to match its usage.',
-    commands: [describe, 'kubectl describe nodes'],
-  },
-  Unschedulable: {
-    about:
-      'The Pod cannot be scheduled, because no node has enough free resources or matches its scheduling constraints. Add a node, lower the resource requests, or relax the constraints.',
-    commands: [describe, 'kubectl describe nodes'],
-  },
-  PodStuckTerminating: {
-    isForPeople: true,
-    about:
-      'The Pod cannot finish terminating, usually because its node is unreachable. If the node is permanently lost, delete the Node object so that the Pod starts on another node. Do not delete a Node that may still be running, because two Pods could then write to the same volume.',
-    commands: ['kubectl get nodes', describe],
-  },
+  ...podRemedies,
   NodePodStuckTerminating: {
     isForPeople: true,
     about:
