@@ -14,6 +14,7 @@ import { Annotation } from './engine/annotations.ts';
 import { defaultSettings } from './engine/settings.ts';
 
 const migrationMs = 3 * defaultSettings.jobDeadlineSeconds * 1000;
+const resources = { requests: { memory: '1Gi' } };
 let cloud: TestCloud;
 let operator: { kill(): void };
 let podName: string;
@@ -79,13 +80,28 @@ describe('A running schema migration', () => {
     });
   });
 
-  it('delays a restart of its MariaDB until it has finished', async () => {
+  it.each([
+    ['resources', { resources }],
+    ['resources and storage size', { resources, storage: { size: '50Gi' } }],
+    ['galeraEnabled', { galeraEnabled: true }],
+  ])('delays a restart of its MariaDB for a change of %s until it has finished', async (_, spec) => {
     const server = () => cloud.get(Builtin.Pod, 'mariadb-0')?.metadata.uid;
     const before = server();
-    await cloud.apply('MariaDB', 'mariadb', { resources: { requests: { memory: '1Gi' } } });
+    await cloud.apply('MariaDB', 'mariadb', spec);
     await until(() => server() !== before);
     expect(migrationPod()).toMatchObject({ status: { phase: 'Succeeded' } });
     await until(() => isReady(keystone()));
+  });
+
+  it('delays the deletion of its service and MariaDB until it has finished', async () => {
+    await cloud.admin.delete(cloud.typeOf('Keystone'), { namespace, name: 'keystone' });
+    await cloud.admin.delete(cloud.typeOf('MariaDB'), { namespace, name: 'mariadb' });
+    await until(() => keystone() === undefined || conditionOf(keystone(), 'Ready')?.reason === 'Terminating');
+    expect(keystone()).toMatchObject({ status: { cause: { kind: 'Pod', name: podName } } });
+    await until(() => recordAt(migrationPod(), 'status')['phase'] !== 'Running');
+    expect(migrationPod()).toMatchObject({ status: { phase: 'Succeeded' } });
+    expect(cloud.get(Builtin.Pod, 'mariadb-0')).toBeDefined();
+    await until(() => keystone() === undefined && cloud.cr('MariaDB', 'mariadb') === undefined);
   });
 
   it.each([

@@ -103,6 +103,27 @@ describe('A Nova upgrade', () => {
   });
 });
 
+it.each([
+  { when: 'after the upgrade', isReached: () => isUpgraded('2026.1') },
+  {
+    when: 'after the first Deployment was updated',
+    isReached: () => hasRelease(cloud.get(Builtin.Deployment, 'c-nova-conductor'), '2026.1'),
+  },
+])('Nova still rejects a rollback $when if its Deployments are deleted', async ({ isReached }) => {
+  await setRelease('2026.1');
+  await until(isReached);
+  operator.kill();
+  await setRelease('2025.2');
+  await cloud.admin.mergePatch(cloud.typeOf('Nova'), { namespace, name: 'c-nova' }, { spec: { release: '2025.2' } });
+  for (const id of controlServices) await cloud.admin.delete(Builtin.Deployment, { namespace, name: `c-nova-${id}` });
+  operator = await cloud.start();
+  const conductor = () => cloud.get(Builtin.Deployment, 'c-nova-conductor');
+  await until(() => conductor() !== undefined || conditionOf(nova(), 'Stalled')?.reason === 'IncompatibleRelease');
+  expect(conductor()).toBeUndefined();
+  await setRelease('2026.1');
+  await until(() => isUpgraded('2026.1'));
+});
+
 it('A new Nova does not check compute versions or restart its control services', () => {
   expect(cloud.get(Builtin.Job, 'c-nova-compute-versions')).toBeUndefined();
   const generations = controlServices.map((id) => cloud.get(Builtin.Deployment, `c-nova-${id}`)?.metadata.generation);

@@ -28,10 +28,12 @@ import { messagingPorts, messagingSecret, messagingUse } from './parts/openstack
 import { conf, novaDatabases, novaFiles, ports, serverOf } from './parts/openstack/nova-files.ts';
 import {
   computeVersionsJob,
+  hasRunLaterRelease,
   onlineMigrations,
   rpcPinEnv,
   unfinishedUpgrade,
   upgradedAfter,
+  withReleaseRecorded,
 } from './parts/openstack/nova-upgrade.ts';
 import { missingChassisAddress, withChassis } from './parts/openstack/pretended-chassis.ts';
 import { catalogStep, cleanUpFor, databaseStep, schemaStep } from './parts/openstack/steps.ts';
@@ -128,7 +130,9 @@ const frontends = [
   }),
 ];
 
-const controlling = [...rpcServers, ...frontends.map((frontend) => upgradedAfter(rpcServers, frontend))];
+const controlling = [...rpcServers, ...frontends.map((frontend) => upgradedAfter(rpcServers, frontend))].map(
+  withReleaseRecorded,
+);
 
 const upgrade = {
   controlServices: controlling,
@@ -192,6 +196,7 @@ export const nova = defineKind(
         plain: novaDatabases,
         status: () => [bin('python3'), '-c', upgradeCheckScript, bin('nova-status'), '--config-file', conf],
         upgradeBlocker: unfinishedUpgrade,
+        hasRunLaterRelease,
         program: (scope) => managing(scope, 'db-sync', 'schema.sh'),
         counts: (scope) => Object.fromEntries(Object.entries(controls).map(([id, name]) => [id, imageOf(scope, name)])),
       }),

@@ -370,6 +370,10 @@ export const openStackControlPlane = defineKind(
       ...saidBy(made(scope, nova, 'nova'), 'ComputesAvailable'),
       ...saidBy(made(scope, ovnNetwork, 'ovn'), 'ChassisAvailable'),
       ...saidBy(made(scope, mariadb, 'mariadb'), 'BackedUp'),
+      ...Object.values(phases)
+        .flat()
+        .flatMap((one) => saidBy(made(scope, one.kind, one.id), 'SchemaConsistent'))
+        .slice(0, 1),
     ],
     status: (scope) => {
       const { computes } = (made(scope, nova, 'nova')?.['status'] ?? {}) as { computes?: string };

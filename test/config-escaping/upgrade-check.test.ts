@@ -9,6 +9,7 @@ import { Server } from './server.ts';
 
 let server: Server;
 let runJob: Awaited<ReturnType<typeof prepareSchemaJob>>;
+let firstMigration: Awaited<ReturnType<typeof upgrade>>;
 const path = (name: string) => join(server.folder, 'bin', name);
 
 beforeAll(async () => {
@@ -16,6 +17,7 @@ beforeAll(async () => {
   mkdirSync(path(''));
   writeProgram('python3', `#!/bin/sh\nexec ${process.env['TEST_PYTHON']} "$@"\n`);
   runJob = await prepareSchemaJob(server, keystone, { release: '2026.2', bin: path('') });
+  firstMigration = await upgrade('exit 255');
 });
 afterAll(() => server.stop());
 
@@ -32,6 +34,10 @@ async function upgrade(check: string, migration = '') {
   const { code } = await runJob('2026.1');
   return { succeeded: code === 0, migrated: existsSync(path('migrated')) };
 }
+
+it('skips the upgrade check for an empty database', () => {
+  expect(firstMigration).toEqual({ succeeded: true, migrated: true });
+});
 
 it.each([
   ['succeeds', 'echo "| Result: Success |"'],

@@ -106,7 +106,12 @@ const special: readonly Workload[] = [
         ...jobRuns('cloud-placement-db-sync'),
         ...existence('Job/cloud-placement-db-sync'),
         ...checkpointFields('Placement', 'cloud-placement', 'jobOutputs.db-sync', 'jobs.db-sync', 'release'),
-        ...fields('Placement/cloud-placement', 'status.conditions.DBSynced.message'),
+        ...fields(
+          'Placement/cloud-placement',
+          'status.conditions.DBSynced.message',
+          'status.conditions.SchemaConsistent',
+        ),
+        ...fields(`${controlPlane}/cloud`, 'status.conditions.SchemaConsistent'),
       ],
     },
     before: risen,

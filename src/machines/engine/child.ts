@@ -1,5 +1,6 @@
 import type { KubeObject, ObjectRef, ResourceType } from '../../kube/object.ts';
 import type { CertificateRequest, KeyType } from './certificates.ts';
+import type { Told } from './kind.ts';
 import type { Lesson } from './ledger.ts';
 import type { Scope } from './scope.ts';
 import type { Text } from './text.ts';
@@ -23,6 +24,8 @@ export interface Child<Spec> {
   readonly after?: string;
   /** Of a Job that must not run beside certain others. */
   readonly lock?: Lock<Spec>;
+  /** For a migration Job: returns its running Pod. The deletion of the resource waits for that Pod. */
+  readonly runningMigration?: (scope: Scope<Spec>) => KubeObject | undefined;
   /** Of a clean-up: the id of the Job whose work it takes away. */
   readonly undoes?: string;
   /** What it should be, what it is, and what is to be done. Pure. */
@@ -105,6 +108,8 @@ export interface Finding {
   readonly wakeAt?: number;
   readonly learned?: Lesson;
   readonly notes?: readonly Note[];
+  /** An additional condition of the resource. It does not affect Ready. */
+  readonly condition?: Told;
   /** Pods are missing or not ready, and nothing that was seen says why: Events may. */
   readonly unexplained?: Unexplained;
   /** Of a Job: what its run stands for, as text, and how often that has failed. */

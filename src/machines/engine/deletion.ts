@@ -38,7 +38,12 @@ export function deletionOf(kind: Kind, scope: Scope<unknown>, world: World): Del
   if (policy !== 'Delete') {
     const kept = fact('done', 'Data is kept because deletionPolicy is Retain');
     return {
-      facts: { Unreferenced: unreferenced, Stopped: gone(resources, 'stopped'), CleanedUp: kept, Removed: kept },
+      facts: {
+        Unreferenced: unreferenced,
+        Stopped: migrationFact(kind, scope) ?? gone(resources, 'stopped'),
+        CleanedUp: kept,
+        Removed: kept,
+      },
       dues: { Stopped: resources.flatMap(removal) },
       findings: [],
       notes: [],
@@ -65,6 +70,15 @@ export function deletionOf(kind: Kind, scope: Scope<unknown>, world: World): Del
     notes: [],
     lesson: { jobs: Object.fromEntries(begun.map(({ id, key }) => [id, key])) },
   };
+}
+
+/** The finalizer stays while a migration runs, so that the MariaDB stays referenced and cannot be deleted (ADR 29). */
+function migrationFact(kind: Kind, scope: Scope<unknown>): StepFact | undefined {
+  const [pod] = kind.children.flatMap((child) => child.runningMigration?.(scope) ?? []);
+  if (pod === undefined) return undefined;
+  const by = { kind: 'Pod', name: pod.metadata.name };
+  const message = `${scope.kind}/${scope.name} will be deleted when the migration in Pod/${by.name} has finished`;
+  return { is: 'working', healthy: false, reason: 'Terminating', message, by };
 }
 
 function unreferencedFact(scope: Scope<unknown>, referrer: Referrer | undefined): StepFact {

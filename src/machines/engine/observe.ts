@@ -90,7 +90,11 @@ export function observe(kind: Kind, cr: Resource<unknown>, cluster: World): View
     deletion?.lesson ?? {},
     ...all.map((finding) => finding.learned ?? {}),
   );
-  const conditions = [...(kind.plan.conditions?.({ ...scope, record: learned }) ?? []), ...(pending ? [pending] : [])];
+  const conditions = [
+    ...(kind.plan.conditions?.({ ...scope, record: learned }) ?? []),
+    ...findings.flatMap(({ condition }) => condition ?? []),
+    ...(pending ? [pending] : []),
+  ];
   const wakes = [...all, ...conditions].flatMap(({ wakeAt }) => wakeAt ?? []);
   return {
     facts: { lifecycle, steps, deletion: deletion?.facts ?? untouched },

@@ -177,6 +177,13 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     commands: [edit],
     more: 'configure/high-availability.md',
   },
+  MigrationIncomplete: {
+    isForPeople: true,
+    about:
+      'The release was rolled back before its schema migration completed, so the schema may be partly changed. Complete the upgrade, or restore a backup.',
+    more: 'operate/upgrade.md',
+    commands: [edit],
+  },
   IncompatibleRelease: {
     isForPeople: true,
     about:

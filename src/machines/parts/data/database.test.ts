@@ -235,7 +235,7 @@ describe('the Job that makes the database', () => {
     const job = { ...made.due.object, metadata: { ...metadata, uid: 'uid-of-job' }, status: complete };
     const found = databaseJob<Spec>().look(given({ ...saying({ dataID: 'd1' }), objects: [secret, job] }));
     const jobOutputs = { 'db-create': 'uid-of-job' };
-    const handledRequests = { acceptedData: 'nothing' };
+    const handledRequests = { acceptedData: 'nothing', databaseServer: scope.peer('database').name };
     expect(found.learned).toEqual({ dataID: 'd1', jobOutputs, handledRequests, jobs: { 'db-create': key } });
   });
 

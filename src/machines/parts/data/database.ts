@@ -9,6 +9,7 @@ import { imageOfPeer, type Mount, type Program } from '../pods/pod-spec.ts';
 import { timeOutsFor } from '../time-outs.ts';
 import { skipped } from './clean-up.ts';
 import { authorityPath, authorityPaths } from './encryption.ts';
+import { beforeRestoreEntry, releaseBeforeRestore, releaseOn } from './releases.ts';
 import { secretDigest } from './secret.ts';
 
 const mysqlUser = 42434;
@@ -93,7 +94,11 @@ export function trustedIdentity<Spec>(scope: Scope<Spec>): string | Blocked {
       `The database of this resource was on volume ${dataID}, but ${peer.kind}/${peer.name} now has volume ${now}. If the database is on ` +
       `another ${peer.kind}, reference that one. Otherwise, restore a backup and annotate the ${peer.kind} with ` +
       `openstack.k8s.io/accept-data=${now}=restored. To start with an empty database instead, use the value ${now}=empty`;
-    return { blocked: { stalled: true, reason: 'DataReplaced', message, by } };
+    const hint =
+      reportedBy(scope).acceptedData?.startsWith(`${now}=`) === true
+        ? '. To repeat an earlier value, add a suffix such as :2'
+        : '';
+    return { blocked: { stalled: true, reason: 'DataReplaced', message: message + hint, by } };
   }
   return now;
 }
@@ -127,6 +132,14 @@ export function databaseMade<Spec>(scope: Scope<Spec>): string | undefined {
 export function acceptedData<Spec>(scope: Scope<Spec>): Lesson | undefined {
   const { dataID, acceptedData: accepted = 'nothing' } = reportedBy(scope);
   const { dataID: old, handledRequests, jobs } = scope.record;
+  if (dataID !== undefined && old !== dataID && isOnOtherServer(scope)) {
+    // An acceptance that predates this reference was meant for other services. Record it, and wait for a new one.
+    const reference = `${scope.cr.metadata.uid}/${scope.peer('database').name} `;
+    const earlier = handledRequests['earlierAcceptance'];
+    if (earlier?.startsWith(reference) !== true)
+      return { handledRequests: { earlierAcceptance: reference + accepted } };
+    if (earlier === reference + accepted) return undefined;
+  }
   const isAccepted = accepted.startsWith(`${dataID}=`);
   if (dataID === undefined || old === undefined || (old !== dataID && !isAccepted)) return undefined;
   const known = old === dataID ? handledRequests['acceptedData'] : 'other data';
@@ -140,7 +153,22 @@ export function acceptedData<Spec>(scope: Scope<Spec>): Lesson | undefined {
     const now = 'database' in key ? { ...key, database: dataID } : key;
     return [id, isEmpty && job === undefined ? undefined : outlive(now, job)] as const;
   });
-  return { ...noted, dataID, release: '', jobs: Object.fromEntries(again) };
+  // A suffix such as `=restored:2025.1` specifies the release of the backup. Otherwise, that release is unknown.
+  const release = /=restored:(\d{4}\.\d)(:|$)/.exec(accepted)?.[1] ?? '';
+  const previous = isEmpty ? '' : (releaseOn(scope.record) ?? releaseBeforeRestore(scope.record));
+  return {
+    handledRequests: { ...noted.handledRequests, databaseServer: scope.peer('database').name },
+    dataID,
+    release,
+    jobs: Object.fromEntries(again),
+    jobOutputs: { [beforeRestoreEntry]: previous, 'db-sync': undefined },
+  };
+}
+
+/** Returns true if the resource refers to a different MariaDB than the one on which its database was created. */
+function isOnOtherServer<Spec>(scope: Scope<Spec>): boolean {
+  const recorded = scope.record.handledRequests['databaseServer'];
+  return recorded !== undefined && recorded !== scope.peer('database').name;
 }
 
 /** SQL that may run any number of times and leaves one user with one password and all rights on its databases. */
@@ -203,7 +231,10 @@ export function databaseJob<Spec extends DatabaseSpec>(part: { readonly plain?: 
     program: (scope) => sqlProgram(scope, 'db-create', 'database.sql', exactGrants),
     learn: (scope) => ({
       dataID: identityOf(scope),
-      handledRequests: { acceptedData: reportedBy(scope).acceptedData ?? 'nothing' },
+      handledRequests: {
+        acceptedData: reportedBy(scope).acceptedData ?? 'nothing',
+        databaseServer: scope.peer('database').name,
+      },
       ...madeAnew(scope),
     }),
   });

@@ -43,7 +43,8 @@ with engine.connect() as connection:
         else:
             continue
         unfinished.append(name)
-if status:
+# An empty database has nothing to check.
+if status and unfinished != names.split(","):
     check = subprocess.run([*status, "upgrade", "check"], check=False, stdout=subprocess.PIPE, text=True, errors="replace")
     print(check.stdout, end="", flush=True)
     # oslo.upgradecheck exits with 1 for warnings, but so does Python for an uncaught exception.

@@ -1,6 +1,6 @@
 import type { Scope } from '../../engine/scope.ts';
 import type { Blocked } from '../pods/job.ts';
-import { releaseFor, releaseOn, releases, releasesAfter, type Imaged } from './releases.ts';
+import { releaseBeforeRestore, releaseFor, releaseOn, releases, releasesAfter, type Imaged } from './releases.ts';
 
 /** Why the image of this resource may not be rolled out on the recorded schema; undefined when it may. */
 export function refusedRelease<Spec extends Imaged>(scope: Scope<Spec>, image: string): Blocked | undefined {
@@ -14,6 +14,15 @@ export function refusedRelease<Spec extends Imaged>(scope: Scope<Spec>, image: s
     const known = Object.keys(releases).join(', ');
     return refuse(
       `Release ${wanted} (image ${image}) is not supported by this operator version. Supported releases: ${known}`,
+    );
+  }
+  // A backup can be older than the data that it replaced, so only upgrades are restricted.
+  const previous = releaseBeforeRestore(scope.record);
+  if (previous !== undefined && wanted > previous && !releasesAfter(previous).includes(wanted)) {
+    return refuse(
+      `the database was at release ${previous} before the restore and cannot be upgraded directly to ${wanted}; set ` +
+        `spec.release to ${releasesAfter(previous).join(' or ')} first. If the backup has a later release, annotate the ` +
+        `MariaDB with openstack.k8s.io/accept-data=${scope.record.dataID}=restored:RELEASE`,
     );
   }
   if (have === undefined || wanted === have) return undefined;

@@ -131,6 +131,15 @@ export function releaseOn({ release }: Ledger): string | undefined {
   return release === '' ? undefined : release;
 }
 
+/** The checkpoint entry with the release of the schema before the latest restore. */
+export const beforeRestoreEntry = 'release-before-restore';
+
+/** Returns the release that the schema had before a restore, for as long as the release of the restored data is unknown. */
+export function releaseBeforeRestore(record: Ledger): string | undefined {
+  const previous = record.jobOutputs[beforeRestoreEntry];
+  return releaseOn(record) !== undefined || previous === '' ? undefined : previous;
+}
+
 function chosen({ image, release }: Imaged): string | undefined {
   return releaseInTag(image) ?? release;
 }

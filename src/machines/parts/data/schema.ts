@@ -12,7 +12,7 @@ import { isLeaving, podsOf } from '../pods/pods.ts';
 import { databaseOf, onDatabase, trustedIdentity, type DatabaseSpec } from './database.ts';
 import { fromTheBeginning } from './first-schema.ts';
 import { refusedRelease } from './release.ts';
-import { reads, releaseFor, releaseOn, takesAway, type Imaged } from './releases.ts';
+import { reads, releaseBeforeRestore, releaseFor, releaseOn, takesAway, type Imaged } from './releases.ts';
 
 const id = 'db-sync';
 
@@ -33,6 +33,8 @@ export interface Schema<Spec> {
    * back until the first is replaced.
    */
   readonly counts?: (scope: Scope<Spec>) => Readonly<Record<string, string>>;
+  /** Returns true if the checkpoint shows that these services have passed that point. It outlasts their Deployments. */
+  readonly hasRunLaterRelease?: (scope: Scope<Spec>) => boolean;
 }
 
 /**
@@ -56,7 +58,8 @@ export function schemaJob<Spec extends Imaged & DatabaseSpec>(part: Schema<Spec>
       const isFirst = !isUpgrade(scope);
       const phase = !isFirst && takesAway(scope.kind, releaseFor(scope)) ? 'expand' : undefined;
       const program = { name: id, image: part.image(scope), ...part.program(scope, phase) };
-      return fromTheBeginning(databaseOf(scope, part.plain), program, isFirst ? [] : part.status(scope));
+      const mayUpgrade = !isFirst || releaseBeforeRestore(scope.record) !== undefined;
+      return fromTheBeginning(databaseOf(scope, part.plain), program, mayUpgrade ? part.status(scope) : []);
     },
     learn: (scope): Lesson => ({ release: releaseFor(scope), jobOutputs: { [id]: undefined } }),
   });
@@ -163,6 +166,7 @@ function newerSchema<Spec extends Imaged & DatabaseSpec>(
   // mutation-site: rollback-after-contract
   if (!reads(scope.kind, wanted, newest) || jobs[contractID]?.['release'] === newest) return undefined;
   if (trustedIdentity(scope) !== last['database']) return undefined;
+  if (part.hasRunLaterRelease?.(scope) === true) return undefined;
   if (Object.entries(part.counts?.(scope) ?? {}).some(([of, image]) => isReplaced(scope, of, image))) return undefined;
   const by = { kind: 'Job', name: childName(scope, id) };
   const live = jobOf(scope, id);
@@ -183,6 +187,17 @@ function newerSchema<Spec extends Imaged & DatabaseSpec>(
       return { ...waiting(by, `Job/${by.name} is canceled because ${why}`, 'KeyChanged'), ...replaced(live, why) };
     }
   }
+  if (newest !== have) return wanted > have ? undefined : incompleteMigration(scope, have, newest);
   const message = `The database schema stays at release ${newest}, which is compatible with release ${wanted}`;
   return { is: 'ready', settled: true, reason: 'Succeeded', message, by };
+}
+
+/** Allows the rollback of the Pods after a migration that did not complete, and warns that the schema may be partly changed. */
+function incompleteMigration<Spec>(scope: Scope<Spec>, from: string, to: string): Finding {
+  const message =
+    `${scope.kind}/${scope.name}: the migration from ${from} to ${to} did not complete. If it had started, the schema ` +
+    `may be partly changed. Complete the upgrade to ${to}, or restore a backup`;
+  const condition = { type: 'SchemaConsistent', status: 'False', reason: 'MigrationIncomplete', message } as const;
+  const by = { kind: 'Job', name: childName(scope, id) };
+  return { is: 'ready', settled: true, reason: condition.reason, message, by, condition };
 }

@@ -1,5 +1,6 @@
 import type { Child, Finding } from '../../engine/child.ts';
 import { childName, type Scope } from '../../engine/scope.ts';
+import { withAnswersAhead } from '../checkpoint-answers.ts';
 import { onDatabase, type DatabaseSpec } from '../data/database.ts';
 import { releaseFor, releaseOn, type Imaged } from '../data/releases.ts';
 import { dataKey } from '../data/schema.ts';
@@ -21,6 +22,7 @@ import { conf } from './nova-files.ts';
 
 const versionsID = 'compute-versions';
 const migrationsID = 'online-migrations';
+const controlReleaseEntry = 'control-release';
 
 /** The release that all compute services are known to run. It differs from the desired release during an upgrade. */
 function computeRelease<Spec extends Imaged>(scope: Scope<Spec>): string {
@@ -46,6 +48,23 @@ export function upgradedAfter<Spec extends Imaged>(first: readonly Child<Spec>[]
       return waitFor(found, first.map((child) => child.look(scope)).find(({ settled }) => !settled)?.by);
     },
   };
+}
+
+/** Returns `workload`, which records a new release in the checkpoint before it receives that release. */
+export function withReleaseRecorded<Spec extends Imaged>(workload: Child<Spec>): Child<Spec> {
+  return {
+    ...workload,
+    look: (scope) => {
+      const found = workload.look(scope);
+      const isTracked = isUpgrading(scope) || controlReleaseEntry in scope.record.jobOutputs;
+      return isTracked ? withAnswersAhead(found, { [controlReleaseEntry]: releaseFor(scope) }) : found;
+    },
+  };
+}
+
+/** Returns true if a Nova service may have registered with a later release. Older services then refuse to start. */
+export function hasRunLaterRelease<Spec extends Imaged>(scope: Scope<Spec>): boolean {
+  return (scope.record.jobOutputs[controlReleaseEntry] ?? computeRelease(scope)) > releaseFor(scope);
 }
 
 /** Blocks the next upgrade until the online data migrations of the current release have completed, as Nova requires. */

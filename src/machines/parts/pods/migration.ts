@@ -1,10 +1,10 @@
-import { Builtin } from '../../../kube/object.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
-import type { Child } from '../../engine/child.ts';
+import type { Child, Due } from '../../engine/child.ts';
 import { objectFor, selectorFor } from '../../engine/ownership.ts';
 import { applied } from '../applied.ts';
 import { optional } from '../optional.ts';
-import { hasEnded, hasStarted, isUnheard } from './pods.ts';
+import { hasEnded, hasStarted, isLeaving, isReady, isUnheard, podsOf, troubleIn } from './pods.ts';
 
 /**
  * Settings for the Pod of a migration Job (ADR 29). MariaDB cannot roll back a schema change, so an interrupted
@@ -45,7 +45,26 @@ export function withMigrationBudget<Spec>(job: Child<Spec>): readonly Child<Spec
         ? { reason: 'NotNeeded', message: 'No database migration is running' }
         : undefined,
   );
-  return [job, { ...budget, look: (scope) => ({ ...budget.look(scope), beside: true }) }];
+  return [
+    { ...job, runningMigration: (scope) => podsOf(scope, job.id).find(isMigrating) },
+    { ...budget, look: (scope) => ({ ...budget.look(scope), beside: true }) },
+  ];
+}
+
+function isMigrating(pod: KubeObject): boolean {
+  return hasStarted([pod]) && !hasEnded(pod) && !isUnheard(pod);
+}
+
+/** Returns true if the Pod can start at any moment, for example because it is pulling its image. */
+function isStarting(pod: KubeObject): boolean {
+  return !hasStarted([pod]) && !hasEnded(pod) && !isLeaving(pod) && troubleIn([pod]) === undefined;
+}
+
+/** Returns true if the action can restart a ready Pod. A deleted StatefulSet is recreated with the desired template. */
+function restartsPods(due: Due, pods: readonly KubeObject[]): boolean {
+  if (due.verb === 'apply') return due.cause === 'desiredState';
+  if (due.verb !== 'delete') return false;
+  return due.type !== Builtin.Pod || pods.some((pod) => pod.metadata.uid === due.uid && isReady(pod));
 }
 
 const MIGRATION_POLL_MS = 10_000;
@@ -57,11 +76,11 @@ export function updatedAfterMigrations<Spec>(workload: Child<Spec>): Child<Spec>
     look: (scope) => {
       const found = workload.look(scope);
       const { due, ...rest } = found;
-      if (due?.verb !== 'apply' || due.cause !== 'desiredState' || found.serves !== true) return found;
+      if (due === undefined || found.serves !== true || !restartsPods(due, podsOf(scope, workload.id))) return found;
       const migration = scope.lookup
         .podsOfDependents()
         .filter((pod) => pod.metadata.labels?.[Label.migration] !== undefined)
-        .find((pod) => hasStarted([pod]) && !hasEnded(pod) && !isUnheard(pod));
+        .find((pod) => isMigrating(pod) || isStarting(pod));
       if (migration === undefined) return found;
       const name = `${workload.type.kind}/${workload.nameIn(scope)}`;
       const message = `${name} will be updated when the migration in Pod/${migration.metadata.name} has finished`;
