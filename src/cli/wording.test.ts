@@ -30,7 +30,7 @@ async function expectTranscript(command: string, situation?: string): Promise<vo
 it('without an operator', async () => {
   await expectTranscript('ui');
   await expectTranscript('teardown keystone/keystone');
-  await cloud.apply('MariaDB', 'mariadb', {}, { finalizers: ['openstack.k8s.io/operator'] });
+  await cloud.apply('MariaDB', 'mariadb', {}, { finalizers: ['openstack.k8s.io/cleanup'] });
   await expectTranscript('backup');
   await expectTranscript('clouds-yaml');
   await expectTranscript('adopt mariadb');

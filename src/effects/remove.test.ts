@@ -75,7 +75,7 @@ describe('the finalizer', () => {
     const made = await hands.admin.create(Builtin.Secret, { ...rest, metadata: { ...metadata, finalizers: ['x/y'] } });
     await hold(Builtin.Secret, made, 'here', hands);
     const held = hands.api.get(Builtin.Secret, ref('a'));
-    expect(held.metadata.finalizers).toEqual(['x/y', 'openstack.k8s.io/operator']);
+    expect(held.metadata.finalizers).toEqual(['x/y', 'openstack.k8s.io/cleanup']);
     hands.calls.length = 0;
     await hold(Builtin.Secret, held, 'here', hands);
     expect(hands.calls).toEqual([]);

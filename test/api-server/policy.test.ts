@@ -163,7 +163,7 @@ describe("the admission policy of the operator's account", () => {
   });
 
   it('lets it hold and mark a resource of a person, whose spec it leaves alone', async () => {
-    const metadata = { annotations: { a: 'b' }, finalizers: ['openstack.k8s.io/operator'] };
+    const metadata = { annotations: { a: 'b' }, finalizers: ['openstack.k8s.io/cleanup'] };
     expect(await dryRun(operator, 'PATCH', resource, { metadata })).toBe('allowed');
     expect(await dryRun(operator, 'PATCH', resource, { spec: { replicas: 0 } })).toMatch(userResource);
     expect(await dryRun(operator, 'DELETE', resource)).toMatch(userResource);

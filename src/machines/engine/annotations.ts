@@ -49,7 +49,7 @@ export const Annotation = {
   certificates: `${GROUP}/certificates`,
 } as const;
 
-export const FINALIZER = `${GROUP}/operator`;
+export const FINALIZER = `${GROUP}/cleanup`;
 /** Stands in the cache for the finalizers of others where there are too many to keep. */
 export const OTHER_FINALIZERS = '…';
 

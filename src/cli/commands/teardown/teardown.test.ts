@@ -129,7 +129,7 @@ describe('kubectl openstack teardown', () => {
     await cloud.admin.mergePatch(
       cloud.typeOf('Memcached'),
       { namespace, name: 'memcached' },
-      { metadata: { finalizers: ['openstack.k8s.io/operator', 'example.com/backup'] } },
+      { metadata: { finalizers: ['openstack.k8s.io/cleanup', 'example.com/backup'] } },
     );
     expect(await say('teardown', '--yes', '--timeout', '5m')).toBe(1);
     expect(out).toMatch(/Memcached\/memcached.*example\.com\/backup/);
@@ -138,7 +138,7 @@ describe('kubectl openstack teardown', () => {
 
   it('does not report a resource as Ready while a foreign finalizer holds it', async () => {
     await bringUp();
-    const metadata = { finalizers: ['openstack.k8s.io/operator', 'example.com/backup'] };
+    const metadata = { finalizers: ['openstack.k8s.io/cleanup', 'example.com/backup'] };
     await cloud.admin.mergePatch(cloud.typeOf('Keystone'), { namespace, name: 'keystone' }, { metadata });
     expect(await say('teardown', '--yes', '--timeout', '1m')).toBe(1);
     expect(out).not.toContain('✓ Keystone/keystone');
@@ -155,7 +155,7 @@ describe('kubectl openstack teardown', () => {
   });
 
   it('says that nobody lets go where there is no operator', async () => {
-    await cloud.apply('Memcached', 'memcached', {}, { finalizers: ['openstack.k8s.io/operator'] });
+    await cloud.apply('Memcached', 'memcached', {}, { finalizers: ['openstack.k8s.io/cleanup'] });
     expect(await say('teardown', '--yes', '--timeout', '2m')).toBe(1);
     expect(out).toMatch(/Memcached\/memcached.*kubectl get pods -n openstack-operator/);
   });
