@@ -41,7 +41,8 @@ export const barbican = defineKind(
   {
     kind: 'Barbican',
     plural: 'barbicans',
-    about: 'Keeps keys, passwords and certificates of a cloud’s users.',
+    about:
+      'Barbican deploys the OpenStack Key Manager service, which stores keys, passwords and certificates for users.',
     spec,
     status: z.object(apiStatus),
     columns: [apiColumn],

@@ -31,15 +31,17 @@ const spec = z.strictObject({
   storageType: z
     .enum(['pvc', 'ceph', 'swift'])
     .default('pvc')
-    .describe('Where images lie. This version knows pvc: one volume, and so one replica.'),
+    .describe(
+      'Storage backend for images. Only pvc is supported, which uses one volume and limits Glance to one replica. Defaults to pvc.',
+    ),
   storage,
   cephPoolName: text(
     64,
     /^[A-Za-z0-9][A-Za-z0-9._-]*$/,
-    'write the name of a Ceph pool: letters, digits, ., _ and -, such as images',
+    'cephPoolName must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as images',
   )
     .optional()
-    .describe('Pool of storageType ceph. Not in this version.'),
+    .describe('Name of the Ceph pool for images. Not supported yet, and must not be set.'),
   extraConfig: extraConfig(['glance-api.conf']),
 });
 
@@ -80,7 +82,7 @@ export const glance = defineKind(
   {
     kind: 'Glance',
     plural: 'glances',
-    about: 'The images of a cloud.',
+    about: 'Glance deploys the OpenStack Image service, which stores the disk images that instances boot from.',
     spec,
     status: z.object(apiStatus),
     columns: [apiColumn],
@@ -88,16 +90,16 @@ export const glance = defineKind(
       ...databaseRules,
       {
         rule: "self.storageType == 'pvc'",
-        message: 'storageType ceph and swift are not done in this version: leave it out, or write pvc',
+        message: 'storageType must be pvc, because ceph and swift are not supported yet',
       },
       {
         rule: '!has(self.cephPoolName)',
-        message: 'cephPoolName is for storageType ceph, which is not done in this version: leave it out',
+        message: 'cephPoolName must not be set, because Ceph storage is not supported yet',
       },
       {
         // Of storageType pvc alone, which is all there is: a control plane keeps rules that speak of no field it decides.
         rule: '!has(self.replicas) || self.replicas <= 1',
-        message: 'replicas above 1 would share one volume, which only one Pod can write: write 1, or 0 to stop it',
+        message: 'replicas must be 0 or 1, because only one Glance Pod can write to the image volume',
       },
       ...storageRules,
     ],

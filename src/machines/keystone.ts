@@ -51,7 +51,8 @@ const lifetime = { expiration: 86_400, allow_expired_window: 172_800 };
 
 export const regionRule = {
   rule: 'self.region == oldSelf.region',
-  message: 'region cannot be changed, since catalog and clients have its endpoints: write the region that it has',
+  message:
+    'region must not be changed, because the endpoints in the Keystone catalog are registered in it. Restore the previous value',
 };
 
 const spec = z.strictObject({
@@ -68,24 +69,26 @@ const spec = z.strictObject({
   region: text(
     64,
     /^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$/,
-    'write a region: letters, digits, _, . and - that begins and ends with a letter or digit, such as RegionOne',
+    'region must contain only letters, digits, underscores, dots and hyphens, and must start and end with a letter or digit, such as RegionOne',
   )
     .default('RegionOne')
-    .describe('Region of the catalog entries.'),
+    .describe('OpenStack region in which the service endpoints are registered. Immutable. Defaults to RegionOne.'),
   adminPasswordSecretName: objectName('a Secret in this namespace')
     .optional()
-    .describe('A Secret of yours with the password of the user admin under the key `password`. Default: one is made.'),
+    .describe(
+      'Name of a Secret that contains the password of the OpenStack admin user in the key `password`. If omitted, the operator generates a password.',
+    ),
   fernetKeyRotationInterval: z
     .int()
     .min(1)
     .max(8760)
     .default(24)
-    .describe('Hours between two rotations of the token keys.'),
+    .describe('Interval between rotations of the Fernet token keys, in hours. Defaults to 24.'),
   extraConfig: extraConfig(
     ['keystone.conf'],
     settingRule(
       "!(self.key in ['expiration', 'allow_expired_window'] && self.section.matches('(?i)^token$')) || !has(self.value) || self.value.matches('^[0-9]{1,7}$')",
-      'is how long token keys have to be kept: write whole seconds, at most 9999999',
+      'must be an integer number of seconds, at most 9999999, because it determines how long Fernet keys are retained',
     ),
   ),
   networkPolicy,
@@ -115,7 +118,7 @@ export const keystone = defineKind(
   {
     kind: 'Keystone',
     plural: 'keystones',
-    about: 'The identity service of a cloud.',
+    about: 'Keystone deploys the OpenStack Identity service, which provides authentication and the service catalog.',
     spec,
     status: z.object({
       ...apiStatus,
@@ -123,7 +126,9 @@ export const keystone = defineKind(
         .string()
         .max(64)
         .optional()
-        .describe('Identity of the data: another one has none of the services and users.'),
+        .describe(
+          'Identifier of the data in the Keystone database. When it changes, the other services register their users and endpoints again.',
+        ),
     }),
     columns: [apiColumn],
     rules: [...databaseRules, regionRule],

@@ -54,7 +54,9 @@ const spec = z.strictObject({
   galeraEnabled: z
     .boolean()
     .default(false)
-    .describe('A Galera cluster: of 3 members any one may be lost. It stays one; one member is `replicas: 1`.'),
+    .describe(
+      'Whether to run MariaDB as a Galera cluster. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.',
+    ),
   spread,
   backupMaxAgeHours,
   networkPolicy,
@@ -80,11 +82,23 @@ export const mariadb = defineKind(
   {
     kind: 'MariaDB',
     plural: 'mariadbs',
-    about: 'The database server of a cloud.',
+    about: 'MariaDB deploys the SQL database for the OpenStack services, as a single server or a Galera cluster.',
     spec,
     status: z.object({
-      dataID: z.string().max(64).optional().describe('Identity of the data: the UID of the volume claim.'),
-      acceptedData: z.string().max(128).optional().describe('The last replaced data that a person accepted, and how.'),
+      dataID: z
+        .string()
+        .max(64)
+        .optional()
+        .describe(
+          'Identifier of the stored data, derived from the UID of the PersistentVolumeClaim. Dependent services use it to detect that the data was replaced.',
+        ),
+      acceptedData: z
+        .string()
+        .max(128)
+        .optional()
+        .describe(
+          'Most recent value of the openstack.k8s.io/accept-data annotation that the operator processed. An administrator sets this annotation to confirm replaced or restored data.',
+        ),
     }),
     rules: [...releaseRules, ...clusterRules('galeraEnabled', 'a Galera cluster'), ...storageRules],
   },

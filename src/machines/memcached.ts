@@ -7,7 +7,14 @@ import { deployment } from './parts/pods/workload.ts';
 import { deletionPolicy, image, networkPolicy, placement, release, releaseRules } from './parts/spec.ts';
 
 const spec = z.strictObject({
-  replicas: z.int().min(0).max(32).default(1).describe('0 or 1: several servers would each hold other keys.'),
+  replicas: z
+    .int()
+    .min(0)
+    .max(32)
+    .default(1)
+    .describe(
+      'Number of Memcached Pods. Must be 0 or 1, because Memcached servers do not share their data. Defaults to 1.',
+    ),
   image,
   release,
   ...placement,
@@ -22,13 +29,13 @@ export const memcached = defineKind(
   {
     kind: 'Memcached',
     plural: 'memcacheds',
-    about: 'The cache of a cloud.',
+    about: 'Memcached deploys the cache that the OpenStack services use for authentication tokens.',
     spec,
     rules: [
       ...releaseRules,
       {
         rule: '!has(self.replicas) || self.replicas <= 1',
-        message: 'replicas above 1 are not done in this version: write 1, or 0 to stop it',
+        message: 'replicas must be 0 or 1, because multiple Memcached servers are not supported yet',
       },
     ],
   },

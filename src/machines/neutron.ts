@@ -45,13 +45,17 @@ import { databaseRules, hostName, ref, refusedUnless, serviceFields, serviceUses
 import { callTimeOuts, timeOutsFor } from './parts/time-outs.ts';
 
 const bridgeForm = /^[a-z]([-a-z0-9]*[a-z0-9])?$/;
-const bridgeInstead = 'write the name of a bridge: a letter, then a-z, 0-9 and -, at most 15, such as br-ex';
+const bridgeInstead =
+  'externalBridge must start with a lowercase letter, contain only a-z, 0-9 and hyphens, and have at most 15 characters, such as br-ex';
 
 const spec = z.strictObject({
   ...serviceFields,
   ...messagingFields,
   ovnRef: ref('OVNNetwork', 'ovn'),
-  mechanism: z.enum(['ovn', 'ovs']).default('ovn').describe('What carries the networks. This version knows ovn.'),
+  mechanism: z
+    .enum(['ovn', 'ovs'])
+    .default('ovn')
+    .describe('Neutron ML2 mechanism driver. Only ovn is supported. Defaults to ovn.'),
   externalBridge: text(15, bridgeForm, bridgeInstead)
     .meta(
       refusedUnless(
@@ -60,19 +64,25 @@ const spec = z.strictObject({
           // Open vSwitch may make it before the node does, which then has no cni0 or docker0. Docker has some with br-, too.
           rule: `!self.matches(r'${bridgeForm.source}') || self.matches('^br-') && !self.matches('^br-(int|tun|[0-9a-f]{12})$')`,
           message:
-            'a node may have a network of this name itself, and would lose it: write one that begins with br-, such as br-ex, and is not br-int, br-tun or br- with 12 hexadecimal digits',
+            'externalBridge must start with br- and must not be br-int, br-tun or br- followed by 12 hexadecimal digits, because other names can conflict with interfaces on the node. Use a name such as br-ex',
         },
       ),
     )
     .default('br-ex')
-    .describe('Bridge on the nodes that leads to the physical network physnet1.'),
+    .describe(
+      'Name of the Open vSwitch bridge that connects the nodes to the provider network physnet1. Must start with br-. Defaults to br-ex.',
+    ),
   tunnelType: z
     .enum(['geneve', 'vxlan', 'gre'])
     .default('geneve')
-    .describe('How traffic goes from node to node. This version knows geneve.'),
+    .describe(
+      'Encapsulation protocol for tenant network traffic between nodes. Only geneve is supported. Defaults to geneve.',
+    ),
   novaMetadataHost: hostName
     .default('nova-metadata')
-    .describe('Host of Nova’s metadata API, where the metadata agent asks for servers.'),
+    .describe(
+      'Hostname of the Nova metadata API, to which the metadata agent forwards requests from instances. Defaults to nova-metadata.',
+    ),
   nodeRollout,
   extraConfig: extraConfig(['neutron.conf', 'ml2_conf.ini']),
 });
@@ -112,7 +122,8 @@ export const neutron = defineKind(
   {
     kind: 'Neutron',
     plural: 'neutrons',
-    about: 'The networks of a cloud.',
+    about:
+      'Neutron deploys the OpenStack Networking service, which manages networks, subnets, ports and routers with OVN.',
     spec,
     status: z.object({ ...apiStatus, nodes: nodesStatus.optional() }),
     columns: [apiColumn],
@@ -120,11 +131,11 @@ export const neutron = defineKind(
       ...databaseRules,
       {
         rule: "self.mechanism == 'ovn'",
-        message: 'mechanism ovs is not done in this version: leave it out, or write ovn',
+        message: 'mechanism must be ovn, because ovs is not supported yet',
       },
       {
         rule: "self.tunnelType == 'geneve'",
-        message: 'tunnelType vxlan and gre are not done in this version: leave it out, or write geneve',
+        message: 'tunnelType must be geneve, because vxlan and gre are not supported yet',
       },
       ...siblingRules('neutron-server'),
     ],

@@ -147,15 +147,19 @@ export const nova = defineKind(
   {
     kind: 'Nova',
     plural: 'novas',
-    about: 'The servers of a cloud, and the computes that they run on.',
+    about: 'Nova deploys the OpenStack Compute service, which schedules and runs instances on compute nodes.',
     spec,
     status: z.object({
       ...apiStatus,
-      cellUUID: z.string().max(36).optional().describe('Identity of the cell in Nova’s own database.'),
-      computes: z.string().max(16).optional().describe('How many computes are ready to run servers, of how many.'),
+      cellUUID: z.string().max(36).optional().describe('UUID of the cell in the Nova API database.'),
+      computes: z
+        .string()
+        .max(16)
+        .optional()
+        .describe('Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
       nodes: nodesStatus.optional(),
     }),
-    columns: [{ name: 'Computes', jsonPath: '.status.computes' }, apiColumn],
+    columns: [{ name: 'Compute-Nodes', jsonPath: '.status.computes' }, apiColumn],
     rules: novaRules,
   },
   {

@@ -69,26 +69,29 @@ function optionalBlock(kind: Kind) {
 const spec = z.strictObject({
   region: keystone.declaration.spec.shape['region'] as z.ZodDefault<z.ZodString>,
   release: release.describe(
-    `Release of OpenStack of all services. Default: a cloud that exists stays at its release; a new one is of ${standardRelease}.`,
+    `OpenStack release of all services. Change it to upgrade. If omitted, an existing control plane keeps its current release, and a new one uses the operator's default release (${standardRelease} unless --release is set).`,
   ),
   availability: z
     .enum(['Single', 'HA'])
     .optional()
     .describe(
-      'HA: three of each server that holds data and of Keystone, and two of each other API, where a block says no other number. Default: Single.',
+      'Availability mode. HA defaults to 3 replicas of MariaDB, RabbitMQ, the OVN databases and Keystone, and 2 replicas of Placement, Neutron and Nova. Glance and Memcached keep 1 replica. HA cannot be changed back to Single. Defaults to Single.',
     ),
   storageBackend: z
     .enum(['pvc', 'ceph', 'lvm'])
     .default('pvc')
-    .describe('Where images and disks lie. This version knows pvc: volumes of the cluster.'),
-  networkBackend: z.enum(['ovn', 'ovs']).default('ovn').describe('What carries the networks. This version knows ovn.'),
+    .describe('Storage backend for images and disks. Only pvc (PersistentVolumeClaims) is supported. Defaults to pvc.'),
+  networkBackend: z
+    .enum(['ovn', 'ovs'])
+    .default('ovn')
+    .describe('Network backend of Neutron. Only ovn is supported. Defaults to ovn.'),
   endpoints: z
     .strictObject({ public: publicEndpoints(Object.keys(services)).optional() })
     .optional()
-    .describe('Where the APIs are reached.'),
+    .describe('Settings that expose the OpenStack APIs outside the cluster.'),
   tls: cloudTLS,
   networkPolicy: networkPolicy.describe(
-    'Lets nobody into the Pods of a service who has no business there. Default: anybody of the cluster.',
+    'Creates NetworkPolicies that allow incoming connections to each component only from the clients that need it. If omitted, any Pod in the cluster can connect.',
   ),
   leastPrivilege,
   mariadb: block(mariadb),
@@ -102,7 +105,9 @@ const spec = z.strictObject({
     ovnRef: ref('OVNNetwork', 'ovn')
       .unwrap()
       .optional()
-      .describe('An OVNNetwork of this namespace that is none of this control plane, instead of the block ovnNetwork.'),
+      .describe(
+        'Name of a standalone OVNNetwork resource to use, in the same namespace. Set either this field or spec.ovnNetwork.',
+      ),
   }),
   nova: block(nova),
   deletionPolicy,
@@ -276,7 +281,8 @@ export const openStackControlPlane = defineKind(
     kind: 'OpenStackControlPlane',
     plural: 'openstackcontrolplanes',
     shortNames: ['oscp'],
-    about: 'A whole cloud: its services as resources of their own, brought up in order.',
+    about:
+      'OpenStackControlPlane deploys a complete OpenStack cloud. It creates a resource for each component in dependency order: infrastructure, Keystone, and then the other services.',
     spec,
     minimal: { ovnNetwork: {} },
     longestName: 20,
@@ -284,28 +290,43 @@ export const openStackControlPlane = defineKind(
       phase: z
         .enum(['Infrastructure', 'Identity', 'CoreServices', 'Ready'])
         .optional()
-        .describe('What is being brought up; Ready once everything has been.'),
-      publicEndpoint: z.string().max(300).optional().describe('Where users outside of the cluster log in.'),
+        .describe(
+          'Phase of the initial deployment. It remains Ready even if a component fails later, so use the Ready condition to check current health.',
+        ),
+      publicEndpoint: z
+        .string()
+        .max(300)
+        .optional()
+        .describe('URL of the Keystone API for clients outside the cluster.'),
       release: z
         .string()
         .max(40)
         .optional()
-        .describe('Of which releases its services are: two while it goes from one to the other.'),
+        .describe('OpenStack release that the services run. Lists both releases during an upgrade.'),
       rollback: z
         .string()
         .max(200)
         .optional()
-        .describe('While it goes to another release: whether it could go back, and how.'),
-      progress: z.string().max(8).optional().describe('How many services are Ready, of how many.'),
-      computes: z.string().max(16).optional().describe('How many computes are ready to run servers, of how many.'),
-      services: z.array(standing).max(16).optional().describe('How each service stands.'),
+        .describe(
+          'Message that explains whether and how the current OpenStack upgrade can be rolled back. Set only during an upgrade.',
+        ),
+      progress: z
+        .string()
+        .max(8)
+        .optional()
+        .describe('Number of Ready components and total number of components, such as 7/9.'),
+      computes: z
+        .string()
+        .max(16)
+        .optional()
+        .describe('Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
+      services: z.array(standing).max(16).optional().describe('Status of each component of the control plane.'),
     }),
     mirrors: ['publicEndpoint', 'release', 'rollback', 'progress', 'computes', 'services'],
     columns: [
       { name: 'Release', jsonPath: '.status.release' },
-      { name: 'Phase', jsonPath: '.status.phase' },
-      { name: 'Progress', jsonPath: '.status.progress' },
-      { name: 'Computes', jsonPath: '.status.computes' },
+      { name: 'Services', jsonPath: '.status.progress' },
+      { name: 'Compute-Nodes', jsonPath: '.status.computes' },
     ],
     rules: [
       regionRule,
@@ -313,37 +334,40 @@ export const openStackControlPlane = defineKind(
         rule:
           `${highly('self')} || (${databases.map((each) => where(each, '<= 1')).join(' && ')} && ` +
           `(!has(self.ovnNetwork) || ${ofNetwork.map((each) => where(each, '<= 1')).join(' && ')}))`,
-        message: 'several servers of MariaDB, RabbitMQ or a database of OVN are a cluster: write availability: HA',
+        message: 'availability must be HA to run more than one replica of MariaDB, RabbitMQ or an OVN database',
       },
       {
         rule: databases.map((each) => where(each, 'in [0, 1, 3, 5]')).join(' && '),
-        message: 'a cluster has 1, 3 or 5 members: write one of these; of 2 or 4 no more may be lost than of one less',
+        message:
+          'mariadb.replicas and rabbitmq.replicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance',
       },
       {
         rule: `${highly('self')} || !${highly('oldSelf')}`,
-        message: 'clusters stay clusters: leave availability: HA, and write replicas in the blocks',
+        message:
+          'availability must remain HA, because clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas',
       },
       {
         rule: "self.storageBackend == 'pvc'",
-        message: 'storageBackend ceph and lvm are not done in this version: leave it out, or write pvc',
+        message: 'storageBackend must be pvc, because ceph and lvm are not supported yet',
       },
       {
         rule: "self.networkBackend == 'ovn'",
-        message: 'networkBackend ovs is not done in this version: leave it out, or write ovn',
+        message: 'networkBackend must be ovn, because ovs is not supported yet',
       },
       {
         rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'",
         message:
-          'what runs on nodes is let in by their addresses: write networkPolicy.nodeCIDRs, such as ["10.0.0.0/24"]',
+          'networkPolicy.nodeCIDRs must be set unless nova.virtType is fake, because compute nodes connect from their node IP addresses. Specify the node address ranges, such as ["10.0.0.0/24"]',
       },
       {
         rule: "self.networkBackend != 'ovn' || has(self.ovnNetwork) || has(self.neutron.ovnRef)",
         message:
-          'networkBackend ovn needs an OVN: write ovnNetwork: {}, or the name of an OVNNetwork in neutron.ovnRef',
+          'ovnNetwork or neutron.ovnRef must be set. Set ovnNetwork to {} to deploy OVN, or set neutron.ovnRef to the name of an existing OVNNetwork',
       },
       {
         rule: '!has(self.ovnNetwork) || !has(self.neutron.ovnRef)',
-        message: 'ovnNetwork and neutron.ovnRef name two networks, of which Neutron uses one: leave one of them out',
+        message:
+          'ovnNetwork and neutron.ovnRef must not both be set, because Neutron uses only one OVN deployment. Remove one of them',
       },
     ],
   },

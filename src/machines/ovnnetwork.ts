@@ -45,7 +45,14 @@ import {
 } from './parts/spec.ts';
 
 const members = (what: string) =>
-  z.int().min(0).max(5).default(1).describe(`Members of the ${what} database; 0 stops it and keeps its data.`);
+  z
+    .int()
+    .min(0)
+    .max(5)
+    .default(1)
+    .describe(
+      `Number of members of the OVN ${what} database. More than 1 requires enableRaftClustering. Set to 0 to stop the database and keep its data. Defaults to 1.`,
+    );
 
 const spec = z.strictObject({
   image,
@@ -53,13 +60,18 @@ const spec = z.strictObject({
   ...placement,
   northboundDBReplicas: members('northbound'),
   southboundDBReplicas: members('southbound'),
-  northdReplicas: z.int().min(0).max(9).default(1).describe('How many northd; one of them works, the others stand by.'),
+  northdReplicas: z
+    .int()
+    .min(0)
+    .max(9)
+    .default(1)
+    .describe('Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 1.'),
   dbStorage: storage,
   enableRaftClustering: z
     .boolean()
     .default(false)
     .describe(
-      'Databases that are clusters: of 3 members any one may be lost. They stay so; one member is a count of 1.',
+      'Whether to run the OVN databases as Raft clusters. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.',
     ),
   spread,
   nodeRollout,
@@ -69,14 +81,17 @@ const spec = z.strictObject({
     .describe(
       'Update strategy of the Open vSwitch Pods. A restart interrupts the network traffic of the instances on the node. With OnDelete, a Pod is updated only when you delete it. Defaults to RollingUpdate.',
     ),
-  sharedWithCNI: z.boolean().default(false).describe('The OVN of the cluster’s own network. Not in this version.'),
+  sharedWithCNI: z
+    .boolean()
+    .default(false)
+    .describe("Whether to share the OVN deployment of the cluster's CNI plugin. Not supported yet, and must be false."),
   externalNorthboundDB: text(
     255,
     /^(tcp|ssl):[A-Za-z0-9.:-]+$/,
-    'write a northbound database as tcp:HOST:PORT, such as tcp:ovn.example.com:6641',
+    'externalNorthboundDB must have the form tcp:HOST:PORT or ssl:HOST:PORT, such as tcp:ovn.example.com:6641',
   )
     .optional()
-    .describe('A northbound database that is run by somebody else. Not in this version.'),
+    .describe('Address of an externally managed OVN northbound database. Not supported yet, and must not be set.'),
   networkPolicy,
   deletionPolicy,
 });
@@ -150,48 +165,69 @@ export const ovnNetwork = defineKind(
   {
     kind: 'OVNNetwork',
     plural: 'ovnnetworks',
-    about: 'The virtual network of a cloud: the databases of OVN, northd, and Open vSwitch on nodes.',
+    about:
+      'OVNNetwork deploys OVN for Neutron: the northbound and southbound databases, ovn-northd, and ovn-controller and Open vSwitch on the labeled nodes.',
     spec,
     status: z.object({
-      northboundDBEndpoint: z.string().max(255).optional().describe('The northbound database, by name.'),
-      southboundDBEndpoint: z.string().max(255).optional().describe('The southbound database, by name.'),
+      northboundDBEndpoint: z
+        .string()
+        .max(255)
+        .optional()
+        .describe('Connection string of the OVN northbound database, with DNS names.'),
+      southboundDBEndpoint: z
+        .string()
+        .max(255)
+        .optional()
+        .describe('Connection string of the OVN southbound database, with DNS names.'),
       northboundDBAddresses: z
         .string()
         .max(255)
         .optional()
-        .describe('The same by address, for programs that ask no DNS.'),
+        .describe(
+          'Connection string of the OVN northbound database, with IP addresses, for clients that do not resolve DNS names.',
+        ),
       southboundDBAddresses: z
         .string()
         .max(255)
         .optional()
-        .describe('The same by address, for programs that ask no DNS.'),
-      dataID: z.string().max(64).optional().describe('Identity of the northbound data: the UID of the volume claim.'),
+        .describe(
+          'Connection string of the OVN southbound database, with IP addresses, for clients that do not resolve DNS names.',
+        ),
+      dataID: z
+        .string()
+        .max(64)
+        .optional()
+        .describe(
+          'Identifier of the data in the northbound database, derived from the UID of its PersistentVolumeClaim. Neutron uses it to detect that the data was replaced.',
+        ),
       nodes: nodesStatus.optional(),
     }),
-    columns: [{ name: 'Northbound', jsonPath: '.status.northboundDBEndpoint', priority: 1 }],
+    columns: [{ name: 'Northbound-DB', jsonPath: '.status.northboundDBEndpoint', priority: 1 }],
     rules: [
       ...releaseRules,
       {
         rule: 'self.enableRaftClustering || (self.northboundDBReplicas <= 1 && self.southboundDBReplicas <= 1)',
-        message: 'databases of several members are clusters: write enableRaftClustering: true besides',
+        message: 'northboundDBReplicas and southboundDBReplicas must be 0 or 1 unless enableRaftClustering is true',
       },
       {
         rule: ['self.northboundDBReplicas', 'self.southboundDBReplicas']
           .map((each) => `(!has(${each}) || ${each} in [0, 1, 3, 5])`)
           .join(' && '),
-        message: 'a database has 1, 3 or 5 members: write one of these; of 2 or 4 no more may be lost than of one less',
+        message:
+          'northboundDBReplicas and southboundDBReplicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance',
       },
       {
         rule: 'self.enableRaftClustering || !oldSelf.enableRaftClustering',
-        message: 'databases that are clusters stay so: leave enableRaftClustering: true, and write 1 for one member',
+        message:
+          'enableRaftClustering must remain true, because clustered databases cannot be converted to standalone databases. To run one member, set northboundDBReplicas and southboundDBReplicas to 1',
       },
       {
         rule: '!self.sharedWithCNI',
-        message: 'sharedWithCNI is not done in this version: leave it out; OVN of its own is made',
+        message: 'sharedWithCNI must be false, because sharing OVN with the CNI plugin is not supported yet',
       },
       {
         rule: '!has(self.externalNorthboundDB)',
-        message: 'externalNorthboundDB is not done in this version: leave it out; databases are made',
+        message: 'externalNorthboundDB must not be set, because external OVN databases are not supported yet',
       },
       ...siblingRules('ovn-nb-db-server'),
       ...storageRulesFor('dbStorage'),

@@ -41,7 +41,8 @@ export const placement = defineKind(
   {
     kind: 'Placement',
     plural: 'placements',
-    about: 'Counts the resources of a cloud and gives them out.',
+    about:
+      'Placement deploys the OpenStack Placement service, which tracks the inventory and usage of compute resources.',
     spec,
     status: z.object(apiStatus),
     columns: [apiColumn],

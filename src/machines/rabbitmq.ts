@@ -51,11 +51,13 @@ const spec = z.strictObject({
   clusterEnabled: z
     .boolean()
     .default(false)
-    .describe('A cluster of brokers: of 3 any one may be lost. It stays one; one broker is `replicas: 1`.'),
+    .describe(
+      'Whether to run RabbitMQ as a cluster. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.',
+    ),
   spread,
   networkPolicy,
   leastPrivilege: leastPrivilege.describe(
-    'Whether services may have dedicated users. If true, the management API serves only TLS, on port 15671. Otherwise it also serves plain HTTP on port 15672.',
+    'Whether services can use dedicated RabbitMQ users. If true, the management API serves only TLS, on port 15671. If false, it also serves plain HTTP on port 15672. Defaults to false.',
   ),
   deletionPolicy,
 });
@@ -79,16 +81,18 @@ export const rabbitmq = defineKind(
   {
     kind: 'RabbitMQ',
     plural: 'rabbitmqs',
-    about: 'The message broker of a cloud.',
+    about: 'RabbitMQ deploys the message broker for Nova and Neutron, as a single server or a cluster.',
     spec,
     status: z.object({
       dataID: z
         .string()
         .max(64)
         .optional()
-        .describe('With leastPrivilege: another one when a volume is, and users may be lost.'),
+        .describe(
+          'Identifier of the RabbitMQ volumes, set only when leastPrivilege is true. It changes when a volume is replaced, so that services recreate their RabbitMQ users.',
+        ),
     }),
-    rules: [...releaseRules, ...clusterRules('clusterEnabled', 'a cluster of brokers'), ...storageRules],
+    rules: [...releaseRules, ...clusterRules('clusterEnabled', 'a RabbitMQ cluster'), ...storageRules],
   },
   {
     version: 1,

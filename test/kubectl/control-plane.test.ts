@@ -22,7 +22,9 @@ it('a newcomer sees a whole cloud come up, and which of its services holds it an
     await sandbox.until('Neutron holds it', async () => /Neutron.*ImagePullBackOff/.test(await said()));
     // All but Neutron, in the eyes of the control plane, which hears of each of them later than we do.
     await sandbox.until('eight of nine are Ready', async () => / CoreServices +8\/9/.test(await k('get', 'oscp')));
-    expect(await k('get', 'oscp')).toMatch(/^NAME +READY +AVAILABLE +STATE +WAITING-FOR +.*PHASE +PROGRESS/);
+    expect(await k('get', 'oscp')).toMatch(
+      /^NAME +READY +AVAILABLE +STATE +WAITING-FOR +RELEASE +SERVICES +COMPUTE-NODES/,
+    );
     let why = '';
     await sandbox.until('the plugin says the same', async () => {
       why = await plugin('why', 'oscp/cloud');

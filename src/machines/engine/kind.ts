@@ -6,9 +6,6 @@ import type { Lesson } from './ledger.ts';
 import { GROUP, VERSION } from './resource.ts';
 import type { Scope } from './scope.ts';
 
-/** Marks the part of a schema that is the spec of another kind, which has the words for what is inside its fields. */
-export const OF_ANOTHER = 'x-of-another-kind';
-
 /** What users see of a kind: its names, its fields, its columns. The CRD is generated from it. */
 export interface Declaration<S extends z.ZodObject> {
   readonly kind: string;

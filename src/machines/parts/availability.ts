@@ -8,7 +8,7 @@ export const availability = z
   .enum(['Single', 'HA'])
   .optional()
   .describe(
-    'HA: it gives up on silent members of clusters, and its API asks for more CPU. Single: neither. Default: by whether what it uses is a cluster.',
+    'Availability profile of the service. HA uses short timeouts, so that the service fails over quickly from an unresponsive database or RabbitMQ member, and raises the CPU request of the API. Single does neither. By default, the profile depends on whether the dependencies are clustered.',
   );
 
 /** The field by which what is used so is a cluster. */

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
 import type { Child } from '../engine/child.ts';
-import { OF_ANOTHER, parsedSpec, type Kind } from '../engine/kind.ts';
+import { parsedSpec, type Kind } from '../engine/kind.ts';
 import { objectFor } from '../engine/ownership.ts';
 import { childName, type Scope } from '../engine/scope.ts';
 import { availabilityOf, peerTrouble } from '../engine/status/peers.ts';
@@ -128,13 +128,16 @@ export function blockOf(kind: Kind, without: readonly string[]): z.ZodObject {
 }
 
 const members =
-  'Number of database members. 0 stops the database and keeps its data. Defaults to 1, or to 3 with availability HA.';
+  'Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 1, or to 3 with availability HA.';
 
 /** Fields without a default of their own, where a resource is described within another. */
 const left: Readonly<Record<string, string>> = {
-  deletionPolicy: 'What becomes of its data; what the whole says by default.',
-  release: 'Release of OpenStack whose images are run; that of the whole by default.',
-  replicas: 'How many; left out, 1 to begin with, and then as many as whoever scales the resource says.',
+  deletionPolicy:
+    'Policy for the data, passwords and keys of this component when it is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy.',
+  release:
+    'OpenStack release that selects the container images of this component. OpenStack services default to spec.release. MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.',
+  replicas:
+    'Number of Pods. If omitted, the component starts with 1 Pod, and you or an autoscaler can scale its resource directly. With availability HA, the defaults described in spec.availability apply.',
   northboundDBReplicas: members,
   southboundDBReplicas: members,
   northdReplicas: 'Number of ovn-northd Pods, of which one is active. Defaults to 1, or to 2 with availability HA.',
@@ -151,7 +154,11 @@ export function ruled<T extends z.ZodType>(block: T, kind: Kind, without: readon
     ({ rule }) => !without.some((name) => new RegExp(`[sS]elf\\.${name}\\b`).test(rule)),
   );
   const validations = rules.length === 0 ? {} : { 'x-kubernetes-validations': rules };
-  return block.meta({ ...validations, [OF_ANOTHER]: true, description: kind.declaration.about }) as T;
+  const { kind: name, about } = kind.declaration;
+  return block.meta({
+    ...validations,
+    description: `Settings for the ${name} resource of the control plane. ${about}`,
+  }) as T;
 }
 
 /** How a resource that was made stands, for the status of the one that made it. */
@@ -172,12 +179,12 @@ export function standingOf<Spec>(scope: Scope<Spec>, { id, kind }: ResourcePart<
 }
 
 export const standing = z.object({
-  kind: z.string().max(64).describe('Kind of the resource.'),
-  name: z.string().max(64).describe('Its name.'),
-  ready: z.boolean().describe('Whether it is Ready at its present generation.'),
-  state: z.string().max(64).describe('Where its machine is.'),
-  release: z.string().max(16).optional().describe('Of which release of OpenStack it is, or becomes.'),
-  waitingFor: z.string().max(304).optional().describe('What it waits for.'),
+  kind: z.string().max(64).describe("Kind of the component's resource, such as Keystone."),
+  name: z.string().max(64).describe("Name of the component's resource."),
+  ready: z.boolean().describe('Whether the component is Ready with its latest spec.'),
+  state: z.string().max(64).describe("Current state of the component's state machine."),
+  release: z.string().max(16).optional().describe('OpenStack release that the service runs or is being upgraded to.'),
+  waitingFor: z.string().max(304).optional().describe('Message that explains why the component is not Ready.'),
 });
 
 type Standing = z.output<typeof standing>;

@@ -36,59 +36,67 @@ const amounts = z
   .strictObject({
     cpu: quantity(
       "q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0",
-      'write cores, such as 2, "0.5" or "500m"',
+      'cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"',
     )
       .optional()
-      .describe('CPU cores, such as "500m" or 2.'),
+      .describe('Amount of CPU in cores, such as "500m" or 2.'),
     memory: quantity(
       `${isMebibyte} || q.compareTo(quantity('0')) == 0`,
-      'write bytes with a unit, such as 512Mi or 2Gi; a number alone is bytes',
+      'memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes',
     )
       .optional()
-      .describe('Memory, such as 512Mi or 2Gi.'),
+      .describe('Amount of memory, such as 512Mi or 2Gi.'),
   })
   .optional();
 
 const labelValue = text(
   63,
   /^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$/,
-  'write the value of a label: letters, digits, -, _ and . that begins and ends with a letter or digit',
+  'a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit',
 );
 
 // Kubernetes lets a key have 253 + 1 + 63 characters; with 253 for all of it, no prefix can be too long either.
 const labelKeyForm =
   /^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;
-const labelKeyInstead = 'write the key of a label, such as disk or example.com/disk';
+const labelKeyInstead = 'each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk';
 const labelKey = text(253, labelKeyForm, labelKeyInstead);
 
 const objectNameForm = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
 
 /** A name of an object: of the same namespace, or of the cluster. */
 export function objectName(what: string, most = 63) {
-  return text(most, objectNameForm, `write the name of ${what}: a-z, 0-9, - and ., such as my-own`);
+  return text(
+    most,
+    objectNameForm,
+    `the name of ${what} must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit`,
+  );
 }
 
 export const image = text(
   255,
   /^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$/,
-  'write an image as [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble',
+  'image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble',
 )
   .optional()
-  .describe('Container image, of those that may run. Default: that of its release below --image-prefix.');
+  .describe(
+    "Container image to run. Must be on the operator's list of allowed images. Defaults to the Kolla image for the OpenStack release, from the registry in the operator's --image-prefix flag.",
+  );
 
 /** What a Pod would be refused for later. */
 const tolerationRules: readonly Rule[] = [
   {
     rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''",
-    message: 'a toleration with operator Exists has no value: leave value out, or write operator Equal',
+    message: 'value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal',
   },
   {
     rule: "has(self.key) || (has(self.operator) && self.operator == 'Exists')",
-    message: 'a toleration without key accepts every taint: write operator Exists with it, or a key',
+    message:
+      'operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints',
   },
   {
     rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')",
-    message: 'tolerationSeconds is for effect NoExecute only: write that effect or leave the seconds out',
+    message:
+      'tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds',
   },
 ];
 
@@ -106,10 +114,15 @@ export const annotations = z
 
 export const placement = {
   resources: z
-    .strictObject({ requests: amounts, limits: amounts })
+    .strictObject({
+      requests: amounts.describe('CPU and memory that Kubernetes reserves for each container.'),
+      limits: amounts.describe('Maximum CPU and memory that each container can use.'),
+    })
     .optional()
     .meta(refusedUnless(withinLimit('cpu'), withinLimit('memory')))
-    .describe('CPU and memory of each container.'),
+    .describe(
+      'CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.',
+    ),
   nodeSelector: z
     .record(labelKey, labelValue)
     .optional()
@@ -120,34 +133,59 @@ export const placement = {
         message: labelKeyInstead,
       }),
     })
-    .describe('Labels that a node must have to run these Pods.'),
+    .describe(
+      'Labels that a node must have for the Pods to be scheduled on it. Does not apply to the DaemonSets on compute and network nodes.',
+    ),
   tolerations: z
     .array(
       z
         .strictObject({
-          key: labelKey.optional(),
-          operator: z.enum(['Exists', 'Equal']).optional(),
-          value: labelValue.optional(),
-          effect: z.enum(['NoSchedule', 'PreferNoSchedule', 'NoExecute']).optional(),
-          tolerationSeconds: z.int().min(0).max(86_400).optional(),
+          key: labelKey
+            .optional()
+            .describe(
+              'Taint key that the toleration matches. If omitted, operator must be Exists, and the toleration matches all taints.',
+            ),
+          operator: z
+            .enum(['Exists', 'Equal'])
+            .optional()
+            .describe(
+              'Comparison with the taint value. Equal requires the same value, and Exists matches any value. Defaults to Equal.',
+            ),
+          value: labelValue
+            .optional()
+            .describe('Taint value that the toleration matches. Must be empty if operator is Exists.'),
+          effect: z
+            .enum(['NoSchedule', 'PreferNoSchedule', 'NoExecute'])
+            .optional()
+            .describe('Taint effect that the toleration matches. If omitted, the toleration matches all effects.'),
+          tolerationSeconds: z
+            .int()
+            .min(0)
+            .max(86_400)
+            .optional()
+            .describe(
+              'Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.',
+            ),
         })
         .meta(refusedUnless(...tolerationRules)),
     )
     .max(16)
     .optional()
-    .describe('Taints that these Pods accept.'),
+    .describe('Tolerations that allow the Pods to run on nodes with matching taints.'),
   priorityClassName: objectName('a PriorityClass')
     .optional()
-    .describe('PriorityClass of these Pods, but for those on the network of nodes.'),
+    .describe('Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.'),
   topologyKey: labelKey
     .optional()
-    .describe('Label of nodes that fail together, such as topology.kubernetes.io/zone: Pods keep apart by it, too.'),
+    .describe(
+      'Node label that identifies a failure domain, such as topology.kubernetes.io/zone. Replicas are spread across these domains as well as across nodes.',
+    ),
 };
 
 function withinLimit(of: 'cpu' | 'memory'): Rule {
   return {
     rule: `!has(self.requests) || !has(self.limits) || !has(self.requests.${of}) || !has(self.limits.${of}) || ${isAtMost(`self.requests.${of}`, `self.limits.${of}`)}`,
-    message: `requests.${of} must be at most limits.${of}: lower the request or raise the limit`,
+    message: `requests.${of} must not exceed limits.${of}. Lower the request, or raise the limit`,
   };
 }
 
@@ -157,14 +195,19 @@ function isAtMost(less: string, more: string): string {
 }
 
 export function replicas(most = 32) {
-  return z.int().min(0).max(most).default(1).describe('How many Pods; 0 stops the service and keeps its data.');
+  return z
+    .int()
+    .min(0)
+    .max(most)
+    .default(1)
+    .describe('Number of Pods. Set to 0 to stop the service and keep its data. Defaults to 1.');
 }
 
 export const spread = z
   .enum(['Required', 'Preferred'])
   .optional()
   .describe(
-    'Whether members must be on different nodes (Required, the default), or may share one where there are too few.',
+    'Pod anti-affinity between cluster members. Required schedules each member on a different node. Preferred allows members to share a node if there are too few nodes. Defaults to Required.',
   );
 
 /** Of a kind that is one server, or a cluster of members where the field `by` says so. */
@@ -172,15 +215,15 @@ export function clusterRules(by: string, cluster: string): readonly Rule[] {
   return [
     {
       rule: `self.${by} || !has(self.replicas) || self.replicas <= 1`,
-      message: `replicas above 1 are ${cluster}: write ${by}: true besides`,
+      message: `replicas must be 0 or 1 unless ${by} is true. To run ${cluster}, set ${by} to true`,
     },
     {
       rule: `!self.${by} || !has(self.replicas) || self.replicas in [0, 1, 3, 5]`,
-      message: `${cluster} has 1, 3 or 5 replicas: write one of these; of 2 or 4 no more may be lost than of one less`,
+      message: `replicas must be 0, 1, 3 or 5 when ${by} is true, because an even number of members does not improve fault tolerance`,
     },
     {
       rule: `self.${by} || !oldSelf.${by}`,
-      message: `${cluster} stays one: leave ${by}: true, and write replicas: 1 for one server`,
+      message: `${by} must remain true, because ${cluster} cannot be converted to a standalone server. To run one member, set replicas to 1`,
     },
   ];
 }
@@ -188,19 +231,24 @@ export function clusterRules(by: string, cluster: string): readonly Rule[] {
 export const deletionPolicy = z
   .enum(['Retain', 'Delete'])
   .default('Retain')
-  .describe('Whether data, passwords and keys stay when this resource is deleted (Retain) or go with it (Delete).');
+  .describe(
+    'Policy for volumes, databases, passwords and keys when this resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.',
+  );
 
 export const storage = z
   .strictObject({
-    size: quantity(isMebibyte, 'write a size with a unit, such as 10Gi; a number alone is bytes')
+    size: quantity(
+      isMebibyte,
+      'size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes',
+    )
       .default('10Gi')
-      .describe('Size of the volume; it may grow, never shrink.'),
+      .describe('Size of the volume. Can be increased but not decreased. Defaults to 10Gi.'),
     storageClassName: objectName('a StorageClass', 253)
       .optional()
-      .describe('Class of the volume; it cannot be changed. Default: the cluster’s default class.'),
+      .describe("Name of the StorageClass for the volume. Immutable. Defaults to the cluster's default StorageClass."),
   })
   .prefault({})
-  .describe('The volume that holds the data.');
+  .describe('Size and StorageClass of the persistent volume that stores the data.');
 
 /** The rules of a field made with `storage`. */
 export function storageRulesFor(field: string): readonly Rule[] {
@@ -208,11 +256,11 @@ export function storageRulesFor(field: string): readonly Rule[] {
   return [
     {
       rule: isAtMost(`${old}.size`, `${now}.size`),
-      message: `${field}.size may only grow: write at least the present size`,
+      message: `${field}.size must not be decreased. Specify the current size or a larger one`,
     },
     {
       rule: `has(${now}.storageClassName) == has(${old}.storageClassName) && (!has(${now}.storageClassName) || ${now}.storageClassName == ${old}.storageClassName)`,
-      message: `${field}.storageClassName cannot be changed: make a new resource with the class you want and move the data`,
+      message: `${field}.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data`,
     },
   ];
 }
@@ -225,14 +273,14 @@ export const release = z
   .meta({ enum: Object.keys(releases) })
   .optional()
   .describe(
-    `Release of OpenStack whose images are run. Default: what exists stays at its release; what is new is of ${standardRelease}.`,
+    `OpenStack release that selects the container images. If omitted, an existing resource keeps its current release, and a new resource uses the operator's default release (${standardRelease} unless --release is set).`,
   );
 
 /** Of every kind that has both. */
 export const releaseRules: readonly Rule[] = [
   {
     rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)",
-    message: 'release and the tag of image name two releases: write the same in both, or leave release out',
+    message: 'release must match the release in the image tag. Use the same release in both fields, or remove release',
   },
 ];
 
@@ -241,10 +289,10 @@ export function ref(kind: string, standard: string) {
   return text(
     32,
     /^[a-z]([-a-z0-9]*[a-z0-9])?$/,
-    `write the name of ${/^[AEIOU]/.test(kind) ? 'an' : 'a'} ${kind} in this namespace: a letter, then a-z, 0-9 and -, such as ${standard}`,
+    `the ${kind} name must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as ${standard}`,
   )
     .default(standard)
-    .describe(`Name of the ${kind} in this namespace.`);
+    .describe(`Name of the ${kind} resource to use, in the same namespace. Defaults to ${standard}.`);
 }
 
 export const database = z
@@ -252,40 +300,50 @@ export const database = z
     secretName: objectName('a Secret in this namespace')
       .optional()
       .describe(
-        'A Secret of yours with the password of the database user under the key `password`. Default: one is made.',
+        'Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.',
       ),
   })
   .prefault({})
-  .describe('The database user of this service.');
+  .describe('Credentials that the service uses to connect to its MariaDB database.');
 
 /** The rule on names that every kind has: those of its children are longer, and have to fit, too. */
 export function nameRuleFor(most = 32): Rule {
   return {
     rule: `self.metadata.name.size() <= ${most} && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')`,
-    message: `metadata.name must begin with a letter, have only a-z, 0-9 and -, and at most ${most} characters`,
+    message: `metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most ${most} characters`,
   };
 }
 
 export const publicEndpoint = text(
   255,
   /^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$/,
-  'write a URL without the version and without / at its end, such as https://glance.cloud.example.org',
+  'the endpoint must be an http or https URL without an API version or a trailing slash, such as https://glance.cloud.example.org',
 )
   .optional()
   .describe(
-    'Where users reach the API from outside of the cluster, by a proxy of yours: it stands in the catalog. Default: where services reach it.',
+    'External URL of the API, which is registered as the public endpoint in the Keystone catalog. You must provide a proxy or load balancer that serves this URL. Defaults to the in-cluster URL.',
   );
 
 export const networkPolicy = z
   .strictObject({
     nodeCIDRs: z
-      .array(text(43, /^[0-9a-f.:]+\/[0-9]{1,3}$/, 'write a range of addresses, such as 10.0.0.0/24'))
+      .array(
+        text(
+          43,
+          /^[0-9a-f.:]+\/[0-9]{1,3}$/,
+          'each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24',
+        ),
+      )
       .max(16)
       .optional()
-      .describe('Addresses of the nodes: what runs on their own network, such as computes, is let in by nothing else.'),
+      .describe(
+        'IP address ranges of the Kubernetes nodes, such as 10.0.0.0/24. Pods that use the host network, such as nova-compute, can connect only from these ranges.',
+      ),
   })
   .optional()
-  .describe('Lets nobody into the Pods who has no business there; {} is enough. Default: anybody of the cluster.');
+  .describe(
+    'Creates a NetworkPolicy that allows incoming connections only from the clients that need this service. Set to {} to enable it. If omitted, any Pod in the cluster can connect.',
+  );
 
 export interface Walled {
   readonly networkPolicy?: z.output<typeof networkPolicy>;
@@ -295,25 +353,31 @@ export const tlsModes = ['Optional', 'Preferred', 'Required'] as const;
 
 export const issuerRef = z
   .strictObject({
-    name: objectName('an issuer', 253).describe('Its name.'),
-    kind: text(63, /^[A-Z][A-Za-z0-9]*$/, 'write a kind, such as Issuer or ClusterIssuer')
+    name: objectName('an issuer', 253).describe('Name of the cert-manager issuer.'),
+    kind: text(
+      63,
+      /^[A-Z][A-Za-z0-9]*$/,
+      'kind must start with an uppercase letter and contain only letters and digits, such as Issuer or ClusterIssuer',
+    )
       .default('Issuer')
-      .describe('Its kind.'),
-    group: objectName('an API group', 253).default('cert-manager.io').describe('The group of that kind.'),
+      .describe('Kind of the issuer, such as Issuer or ClusterIssuer. Defaults to Issuer.'),
+    group: objectName('an API group', 253)
+      .default('cert-manager.io')
+      .describe('API group of the issuer. Defaults to cert-manager.io.'),
   })
   .optional()
-  .describe('An issuer of cert-manager, which signs and renews the certificates.');
+  .describe('Reference to the cert-manager issuer that issues and renews the API certificates.');
 
 export const caSecretName = objectName('a Secret in this namespace')
   .optional()
   .describe(
-    'A Secret with an authority that signs the certificates (`tls.crt`, `tls.key`). With issuerRef: with the authority of an issuer that does not tell it (`ca.crt`).',
+    'Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, the Secret only provides the CA certificate (`ca.crt`), for issuers that do not publish it.',
   );
 
 const certificates = text(
   32_768,
   /^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$/,
-  'write certificates in PEM, each with the end of its last line, and no key',
+  'a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key',
 ).optional();
 
 export const tls = z
@@ -322,24 +386,26 @@ export const tls = z
     caSecretName,
     certificate: certificateOptions,
     caBundle: certificates.describe(
-      'Authorities that it trusts, as all do who call it. A new certificate by any other waits. Default: it trusts who has signed its own, and takes any.',
+      'PEM-encoded CA certificates that this service and its clients trust. A new API certificate is used only if one of these CAs signed it. If omitted, the CA that signed the API certificate is trusted.',
     ),
-    nextCABundle: certificates.describe('Authorities that it trusts besides, while others may not yet.'),
+    nextCABundle: certificates.describe(
+      'Additional PEM-encoded CA certificates that this service trusts during a CA rotation, before all other services trust them.',
+    ),
     mode: z
       .enum(tlsModes)
       .default('Required')
       .describe(
-        'Optional: the API answers with TLS and without, and others call it without. Preferred: they call it with TLS. Required: it answers to nothing else.',
+        'TLS enforcement mode. Optional: the API serves HTTP and HTTPS, and other services use HTTP. Preferred: the API serves both, and other services use HTTPS. Required: the API serves only HTTPS. Defaults to Required.',
       ),
   })
   .meta(
     refusedUnless({
       rule: 'has(self.issuerRef) || has(self.caSecretName)',
-      message: 'somebody has to sign its certificate: write issuerRef or caSecretName',
+      message: 'tls must specify a certificate issuer. Set issuerRef or caSecretName',
     }),
   )
   .optional()
-  .describe('TLS of the API. Default: none.');
+  .describe('TLS configuration of the API. If omitted, the API serves plain HTTP.');
 
 /** What a resource with an API says of it. */
 export interface Secured {
@@ -368,7 +434,8 @@ export const databaseRules: readonly Rule[] = [
   ...releaseRules,
   {
     rule: 'self.mariadbRef == oldSelf.mariadbRef',
-    message: 'mariadbRef cannot be changed, since the data lies there: write the name that it has',
+    message:
+      'mariadbRef must not be changed, because the current MariaDB stores the data of this service. Restore the previous value',
   },
 ];
 
@@ -383,5 +450,5 @@ export const serviceUses = {
 export const hostName = text(
   253,
   /^[A-Za-z0-9]([-A-Za-z0-9.:]*[A-Za-z0-9])?$/,
-  'write a host name or an address, such as nova-metadata',
+  'the host must be a valid hostname or IP address, such as nova-metadata',
 );

@@ -1,4 +1,6 @@
+import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
+import { stringify } from 'yaml';
 import { z } from 'zod';
 import { mentioning, messageThrownBy } from '../../../../test/support/messages.ts';
 import { kinds } from '../../index.ts';
@@ -142,8 +144,10 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
     expect(crd.spec.names).toMatchObject({ kind: name, categories: ['openstack'] });
   });
 
-  it('fits twice into the annotation in which `kubectl apply` keeps what it applied', () => {
-    expect(JSON.stringify(crd).length).toBeLessThan(262_144 / 2);
+  it('fits into the 256 KiB annotation that client-side `kubectl apply` writes', () => {
+    // kubectl escapes <, > and & as six characters each. The margin is for the other annotations.
+    const applied = JSON.stringify(crd).replaceAll(/[<>&]/g, '\\u0000');
+    expect(Buffer.byteLength(applied)).toBeLessThan(255 * 1024);
   });
 
   it('shows in columns whether it is ready, where it is, what it waits for, what is its own, and how old it is', () => {
@@ -158,10 +162,35 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
     expect(Object.keys(version.subresources)).toEqual(replicas === undefined ? ['status'] : ['status', 'scale']);
   });
 
-  it('describes every field at the top of the spec', () => {
-    const missing = Object.entries(spec.properties ?? {}).filter(([, schema]) => schema.description === undefined);
-    expect(missing.map(([field]) => field)).toEqual([]);
+  it('describes every property at every level', () => {
+    const { metadata: _, ...described } = whole.properties ?? {};
+    const missing = [...leaves({ properties: described }, name)].flatMap(([path, { properties = {} }]) =>
+      Object.entries(properties).flatMap(([field, { description = '' }]) =>
+        /^[A-Z].+\.$/.test(description) ? [] : [`${path}.${field}`],
+      ),
+    );
+    expect(missing).toEqual([]);
   });
+
+  it('marks every field of status.machine as internal', () => {
+    const machine = [...leaves(whole.properties?.['status']?.properties?.['machine'] ?? {}, 'machine')];
+    expect(machine.filter(([, { description }]) => description?.startsWith('Internal. ') === false)).toEqual([]);
+  });
+
+  it('states a requirement in every validation message', () => {
+    const rules = [...leaves(whole, name)].flatMap(([, schema]) => schema['x-kubernetes-validations'] ?? []);
+    const messages = rules.map(({ message, messageExpression }) => message ?? messageExpression ?? '');
+    expect(messages.filter((message) => !message.includes(' must '))).toEqual([]);
+  });
+});
+
+it('keeps the CRDs within the 1 MiB limit of a Helm release Secret', () => {
+  // A release holds each CRD twice: as a base64-encoded chart file, and in the rendered manifest.
+  const manifests = kinds.map((kind) => stringify(crdFor(kind), { lineWidth: 0, aliasDuplicateObjects: false }));
+  const files = manifests.map((manifest) => Buffer.from(manifest).toString('base64'));
+  const stored = gzipSync(JSON.stringify({ files, manifests })).toString('base64');
+  // The margin is for the rest of the chart.
+  expect(stored.length).toBeLessThan(900 * 1024);
 });
 
 describe('crdFor', () => {

@@ -74,8 +74,8 @@ const refused = `variables.images[0].filter(field,
 )`;
 
 const message = `variables.refused.map(field, field + ' ' + variables.images[0][field]).join(', ') +
-' is not an allowed image (allowed: ' + variables.allowed.join(', ') +
-'). Use an allowed image, or ask the administrator of the operator to allow this one'`;
+' must be an allowed image (allowed: ' + variables.allowed.join(', ') +
+'). Use an allowed image, or ask the cluster administrator to add this image to the allowed images'`;
 
 interface Schema {
   readonly type?: string;

@@ -6,14 +6,14 @@ export const MAX_LISTED_NODES = 64;
 /** The field `status.nodes` of each kind that runs Pods on labeled nodes. The metrics are derived from it. */
 export const nodesStatus = z
   .object({
-    ready: z.int().describe('Number of nodes that are reachable and ready.'),
-    total: z.int().describe('Number of nodes, including unreachable nodes.'),
+    ready: z.int().describe('Number of labeled nodes that are reachable and ready.'),
+    total: z.int().describe('Total number of labeled nodes, including unreachable nodes.'),
     unreachable: z
       .array(z.string().max(253))
       .max(MAX_LISTED_NODES)
       .optional()
       .describe(`Names of the unreachable nodes. Lists at most ${MAX_LISTED_NODES}.`),
   })
-  .describe('State of the nodes that are labeled for this resource.');
+  .describe('Readiness of the compute or network nodes that are labeled for this resource.');
 
 export type NodesStatus = z.output<typeof nodesStatus>;

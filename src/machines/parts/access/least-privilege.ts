@@ -4,7 +4,7 @@ export const leastPrivilege = z
   .boolean()
   .optional()
   .describe(
-    'Pods log in to Keystone by an application credential, and to RabbitMQ as a user of their own; both are rotated without a pause. Default: by the password of their user, and as the administrator.',
+    'Whether services authenticate to Keystone with application credentials and to RabbitMQ with dedicated users. These credentials can be rotated without downtime. If false, services use their Keystone password and the RabbitMQ administrator account. Defaults to false.',
   );
 
 export interface Privileged {

@@ -9,7 +9,9 @@ export const backupMaxAgeHours = z
   .min(1)
   .max(8760)
   .default(48)
-  .describe('Age of the latest recorded backup, in hours, at which the BackedUp condition becomes False.');
+  .describe(
+    'Maximum age of the latest recorded backup, in hours. When the backup is older, the BackedUp condition becomes False. Defaults to 48.',
+  );
 
 const hourMs = 3_600_000;
 

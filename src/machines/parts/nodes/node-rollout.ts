@@ -18,8 +18,8 @@ export const nodeRollout = z
       .meta(refusedUnless({ rule: `string(self).matches(r'${format.source}')`, message }))
       .optional()
       .describe(
-        'Number or percentage of nodes that are updated at the same time, such as 2 or "20%". Unreachable nodes do not count. Defaults to 1.',
+        'Maximum number or percentage of nodes whose Pods are updated at the same time, such as 2 or "20%". Unreachable nodes do not count toward this limit. Defaults to 1.',
       ),
   })
   .optional()
-  .describe('Rolling update of the Pods that run on each labeled node.');
+  .describe('Rolling update settings for the DaemonSets that run on compute and network nodes.');

@@ -16,7 +16,7 @@ import { deployment } from '../pods/workload.ts';
 /** What a service with an API says of it in its status. */
 export const apiStatus = {
   apiEndpoint: z.string().max(255).optional().describe('URL of the API inside the cluster.'),
-  publicEndpoint: z.string().max(300).optional().describe('URL of the API for users outside of the cluster.'),
+  publicEndpoint: z.string().max(300).optional().describe('URL of the API for clients outside the cluster.'),
   certificate: certificateField,
 };
 

@@ -23,7 +23,7 @@ import { apiCertificateOf } from '../tls/served.ts';
  */
 
 export const consoleEndpoint = publicEndpoint.describe(
-  'Where browsers reach the Service -novncproxy, by a proxy of yours. Default: servers have no console by VNC.',
+  'External URL of the noVNC console proxy. You must provide a proxy or load balancer that forwards this URL to the Service NAME-novncproxy. If omitted, instances have no VNC console.',
 );
 
 export interface ConsoleSpec extends Secured {

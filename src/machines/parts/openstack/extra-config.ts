@@ -12,24 +12,26 @@ export function extraConfig<const F extends string>(files: readonly [F, ...F[]],
       .array(
         z
           .strictObject({
-            file: z.enum(files).describe('Which file.'),
+            file: z.enum(files).describe('Name of the configuration file in which to set the option.'),
             section: text(
               64,
               /^[A-Za-z][\w.:-]*$/,
-              'write a section without brackets: a letter, then letters, digits, _, ., : and -, such as DEFAULT',
-            ).describe('Section, such as DEFAULT.'),
+              'section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets',
+            ).describe('Section of the configuration file, without brackets, such as DEFAULT.'),
             key: text(
               64,
               // oslo.config looks an option up with `_`; one with `-` would be accepted and never read.
               /^[A-Za-z][\w.]*$/,
-              'write an option: a letter, then letters, digits, _ and ., such as debug or log_file; not log-file',
-            ).describe('Option, such as debug.'),
-            value: oneLine().optional().describe('Its value, on one line.'),
+              'key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file',
+            ).describe('Name of the configuration option, such as debug.'),
+            value: oneLine().optional().describe('Value of the option, on a single line. Set either value or values.'),
             values: z
               .array(oneLine())
               .max(16)
               .optional()
-              .describe('Instead of value: the option once for each, where it may stand several times.'),
+              .describe(
+                'Values of a multi-valued option. The option is written to the file once for each value. Set either value or values.',
+              ),
           })
           .meta({ 'x-kubernetes-validations': [...rulesFor(files[0]), ...more] }),
       )
@@ -38,12 +40,12 @@ export function extraConfig<const F extends string>(files: readonly [F, ...F[]],
       .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['file', 'section', 'key'] })
       .default([])
       .describe(
-        'Options set over those that the operator renders. Refused are credentials, what lets anybody in or has code run, and what is the operator’s to set.',
+        'OpenStack configuration options that override the generated configuration. Options that contain credentials, control access, run code or are managed by the operator are rejected.',
       )
   );
 }
 
-const oneLine = () => text(1024, /^[^\r\n\x00]*$/, 'write the value on one line');
+const oneLine = () => text(1024, /^[^\r\n\x00]*$/, 'each value must be a single line without NUL characters');
 
 interface SettingRule {
   readonly rule: string;
@@ -52,7 +54,10 @@ interface SettingRule {
 
 /** Refuses a setting with its name: the API server tells its place in the list only. */
 export function settingRule(rule: string, says: string): SettingRule {
-  return { rule, messageExpression: `self.key + ' of [' + self.section + '] in ' + self.file + ' ${says}'` };
+  return {
+    rule,
+    messageExpression: `'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' ${says}'`,
+  };
 }
 
 /** A service reads the same options from all of its files. */
@@ -62,20 +67,20 @@ function rulesFor(file: string): readonly SettingRule[] {
     return names.length === 0 ? [] : [settingRule(`!(${isOneOf(names)})${unless}`, says)];
   };
   return [
-    settingRule('has(self.value) != has(self.values)', 'needs either value or values: write one of them'),
+    settingRule('has(self.value) != has(self.values)', 'must have exactly one of value and values'),
     settingRule(
       `!has(self.values) || ${isOneOf(namesIn(file, manifold))}`,
-      'stands in a file once: write value instead of values',
+      'must use value instead of values, because the option accepts only one value',
     ),
     ...Object.values(refusedOptions).flatMap(({ says, options }) => without(options, says)),
     ...without(
       namedCode,
-      'decides what code is run: write the short names that the service has for its own, such as trunk, and no path',
+      'must use short plugin or driver names, such as trunk. Python module paths are not allowed, because they can load arbitrary code',
       " || !has(self.value) || self.value.matches('^[^.]*$')",
     ),
     settingRule(
       "!self.key.matches('[A-Z]')",
-      'is read by no service, whose options have small letters only: write it so',
+      'must be lowercase, because OpenStack services ignore option names with uppercase letters',
     ),
   ];
 }

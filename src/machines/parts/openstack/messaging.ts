@@ -18,11 +18,11 @@ export const messagingFields = {
       secretName: objectName('a Secret in this namespace')
         .optional()
         .describe(
-          'Name of a Secret whose key `transport_url` holds the URL of an external broker (rabbit://user:password@host:5672/vhost). Every host needs a user, a password and a port. IPv6 addresses are not supported. Overrides rabbitmqRef.',
+          'Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (rabbit://user:password@host:5672/vhost). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. Overrides rabbitmqRef.',
         ),
     })
     .prefault({})
-    .describe('The message queue, where it is none of this operator’s.'),
+    .describe('Connection to an external RabbitMQ that the operator does not manage.'),
 };
 
 export interface MessagingSpec extends Privileged {

@@ -17,24 +17,28 @@ export const novaSpec = z.strictObject({
   virtType: z
     .enum(['kvm', 'qemu', 'fake'])
     .default('kvm')
-    .describe('What servers run on; fake pretends, for trying a cloud out without a hypervisor.'),
+    .describe(
+      "Virtualization type for instances. kvm uses hardware virtualization, and qemu uses software emulation. fake uses Nova's fake driver, which runs no virtual machines and is intended for testing. Defaults to kvm.",
+    ),
   cellName: text(
     32,
     /^[a-z]([-a-z0-9]*[a-z0-9])?$/,
-    'write the name of a cell: a letter, then a-z, 0-9 and -, such as cell1',
+    'cellName must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as cell1',
   )
     .default('cell1')
-    .describe('Name of the cell; it cannot be changed.'),
+    .describe('Name of the Nova cell. Immutable. Defaults to cell1.'),
   computeReplicas: z
     .int()
     .min(0)
     .max(32)
     .optional()
-    .describe('How many computes pretend, with virtType fake: 1 unless said. With others each labelled node is one.'),
+    .describe(
+      'Number of simulated compute nodes. Allowed only when virtType is fake. With kvm or qemu, each labeled node runs one nova-compute service instead. Defaults to 1.',
+    ),
   ephemeralStorage: z
     .enum(['local', 'ceph'])
     .default('local')
-    .describe('Where disks of servers lie. This version knows local.'),
+    .describe('Storage backend for the ephemeral disks of instances. Only local is supported. Defaults to local.'),
   nodeRollout,
   consoleEndpoint,
   extraConfig: extraConfig(['nova.conf']),
@@ -44,15 +48,18 @@ export const novaRules: readonly Rule[] = [
   ...databaseRules,
   {
     rule: 'self.cellName == oldSelf.cellName',
-    message: 'cellName cannot be changed, since its database bears it: write the name that it has',
+    message:
+      'cellName must not be changed, because the cell is registered under this name in the Nova database. Restore the previous value',
   },
   {
     rule: "self.cellName != 'cell0'",
-    message: 'cellName cell0 is the cell that Nova has for servers that never started: write another, such as cell1',
+    message:
+      'cellName must not be cell0, which Nova reserves for instances that could not be scheduled. Use a different name, such as cell1',
   },
   {
     rule: "self.virtType == 'fake' || !has(self.computeReplicas)",
-    message: 'computeReplicas is for virtType fake: leave it out, and label the nodes that are to be computes',
+    message:
+      'computeReplicas must not be set unless virtType is fake. Remove computeReplicas, and label the compute nodes instead',
   },
   {
     rule: "self.virtType != 'fake' || !has(self.nodeRollout)",
@@ -60,7 +67,7 @@ export const novaRules: readonly Rule[] = [
   },
   {
     rule: "self.ephemeralStorage == 'local'",
-    message: 'ephemeralStorage ceph is not done in this version: leave it out, or write local',
+    message: 'ephemeralStorage must be local, because ceph is not supported yet',
   },
   ...siblingRules('nova-api'),
 ];

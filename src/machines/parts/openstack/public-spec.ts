@@ -8,18 +8,24 @@ import { vncPort } from './consoles.ts';
 const host = text(
   190,
   /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/,
-  'write a name of the DNS: a-z, 0-9, - and ., such as cloud.example.org',
+  'each domain and host must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org',
 );
 const hosts = z.array(host).min(1).max(4);
 
 const gateway = z.strictObject({
-  name: objectName('a Gateway').describe('Its name.'),
-  namespace: objectName('a namespace').optional().describe('Its namespace. Default: that of the cloud.'),
-  sectionName: objectName('a listener', 253).optional().describe('One of its listeners. Default: all that fit.'),
+  name: objectName('a Gateway').describe('Name of the Gateway.'),
+  namespace: objectName('a namespace')
+    .optional()
+    .describe('Namespace of the Gateway. Defaults to the namespace of the control plane.'),
+  sectionName: objectName('a listener', 253)
+    .optional()
+    .describe('Name of the Gateway listener to attach the routes to. Defaults to all compatible listeners.'),
   backendTLS: z
     .boolean()
     .optional()
-    .describe('With tls.enabled: false for one that knows no BackendTLSPolicy. Default: true.'),
+    .describe(
+      'Whether the Gateway connects to the APIs over TLS when `tls.enabled` is true. Set to false if the Gateway controller does not support BackendTLSPolicy. Defaults to true.',
+    ),
 });
 
 /** Annotations for which the ingress-shim of cert-manager creates a Certificate from the hosts of one Ingress. */
@@ -27,43 +33,53 @@ const issuerAnnotations = ['cert-manager.io/cluster-issuer', 'cert-manager.io/is
 
 const ingress = z
   .strictObject({
-    className: objectName('an IngressClass', 253).optional().describe('Its class. Default: that of the cluster.'),
+    className: objectName('an IngressClass', 253)
+      .optional()
+      .describe("Name of the IngressClass. Defaults to the cluster's default IngressClass."),
     annotations: annotations.describe('Annotations for each Ingress, such as one that removes the upload size limit.'),
     secretName: objectName('a Secret', 253)
       .optional()
-      .describe('Secret with the certificate of all hosts. Default: one for each API, such as cloud-keystone-tls.'),
+      .describe(
+        'Name of a TLS Secret with a certificate for all hosts. By default, each API uses a separate Secret, such as cloud-keystone-tls.',
+      ),
     waitForAddress: z
       .boolean()
       .optional()
       .describe(
-        'Whether an Ingress needs an address in its status to be ready. Set to false if the controller does not publish addresses. Defaults to true.',
+        'Whether the operator waits for each Ingress to report an address in its status. Set to false if the ingress controller does not publish addresses. Defaults to true.',
       ),
     waitForCertificate: z
       .boolean()
       .optional()
       .describe(
-        'Whether an Ingress needs its TLS Secret to be ready. Set to false if the controller provides the certificate. Defaults to true.',
+        'Whether the operator waits for the TLS Secret of each Ingress to exist. Set to false if the ingress controller provides the certificate. Defaults to true.',
       ),
   })
   .meta(
     refusedUnless({
       rule: `!has(self.secretName) || !has(self.annotations) || !(${issuerAnnotations.map((name) => `'${name}' in self.annotations`).join(' || ')})`,
       message:
-        'secretName must not be combined with a cert-manager annotation, because the certificate would cover only one API: remove secretName, or remove the annotation and create a Certificate for all hosts',
+        'secretName must not be combined with a cert-manager annotation, because the certificate would cover only one API. Remove secretName, or remove the annotation and create a Certificate for all hosts',
     }),
   );
 
 const service = z.strictObject({
-  type: z.enum(['LoadBalancer', 'NodePort']).describe('Type of the Services.'),
-  annotations: annotations.describe('What the one who gives addresses is told.'),
+  type: z
+    .enum(['LoadBalancer', 'NodePort'])
+    .describe('Type of the Services that expose the APIs: LoadBalancer or NodePort.'),
+  annotations: annotations.describe('Annotations for each Service, such as settings for the load balancer controller.'),
   apiAnnotations: z
     .record(z.string().max(16), annotations.unwrap().meta(annotations.meta() ?? {}))
     .optional()
     .meta({ maxProperties: 16 })
     .describe(
-      'Annotations for the Service of a single API, such as its address or DNS name, by API name. They override annotations.',
+      'Annotations for the Services of individual APIs, keyed by API name, such as keystone. Use them to set the IP address or DNS name of one API. They take precedence over the annotations field.',
     ),
-  loadBalancerClass: objectName('a class', 253).optional().describe('Who gives addresses, where there are several.'),
+  loadBalancerClass: objectName('a class', 253)
+    .optional()
+    .describe(
+      'Load balancer class of the Services. Set it if the cluster has more than one load balancer implementation.',
+    ),
 });
 
 /** The fields that each enable an exposure method. */
@@ -82,22 +98,40 @@ export function publicEndpoints(names: readonly string[]) {
       domains: hosts
         .optional()
         .describe(
-          'Each API is a host below it, such as keystone.cloud.example.org. The first domain is told to users; the others answer, too, until their clients have moved.',
+          'Base DNS domains of the APIs. Each API gets a subdomain, such as keystone.cloud.example.org. The first domain is published in the Keystone catalog. The other domains are also served, so that clients can migrate.',
         ),
       hosts: z
         .record(z.string().max(16), hosts)
         .optional()
         .meta({ maxProperties: names.length + 1 })
-        .describe('Hosts of single APIs, by the name of the block, before those below domains.'),
+        .describe(
+          'Hostnames for individual APIs, keyed by API name, such as keystone. They take precedence over the hostnames derived from domains.',
+        ),
       scheme: z
         .enum(['https', 'http'])
         .optional()
-        .describe('Scheme of the URLs. Default: https; http with service, where nobody ends TLS unless you see to it.'),
-      port: z.int().min(1).max(65_535).optional().describe('Port of the URLs. Default: that of the scheme or Service.'),
-      consoles: z.boolean().optional().describe('Servers have a console in the browser, at the host called novnc.'),
-      gateway: gateway.optional().describe('By HTTPRoutes of this Gateway.'),
-      ingress: ingress.optional().describe('By an Ingress for each API.'),
-      service: service.optional().describe('By a Service for each API.'),
+        .describe(
+          'Scheme of the public URLs. Defaults to https with gateway or ingress. With only service, defaults to http unless tls.enabled is true.',
+        ),
+      port: z
+        .int()
+        .min(1)
+        .max(65_535)
+        .optional()
+        .describe(
+          'Port of the public URLs. Defaults to the standard port of the scheme, or to the port of the Service.',
+        ),
+      consoles: z
+        .boolean()
+        .optional()
+        .describe(
+          'Whether to expose the noVNC proxy, which provides instance consoles in the browser. Its subdomain and its key in hosts are novnc. Defaults to false.',
+        ),
+      gateway: gateway
+        .optional()
+        .describe('Exposes the APIs through an existing Gateway (Gateway API), with one HTTPRoute for each API.'),
+      ingress: ingress.optional().describe('Exposes each API through an Ingress.'),
+      service: service.optional().describe('Exposes each API through a LoadBalancer or NodePort Service.'),
     })
     .meta(
       refusedUnless(
@@ -120,25 +154,27 @@ export function publicEndpoints(names: readonly string[]) {
         },
         {
           rule: `!has(self.hosts) || self.hosts.all(name, name in ${all} || name == '${consoleId}')`,
-          message: `hosts are those of ${[...names, consoleId].join(', ')}: write one of these names`,
+          message: `the keys of hosts must be among ${[...names, consoleId].join(', ')}`,
         },
         {
           rule: `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && ${all}.all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || '${consoleId}' in self.hosts))`,
-          message: 'the APIs need names: write domains, or hosts for each of them',
+          message: 'each API must have a hostname. Set domains, or list every API in hosts',
         },
         {
           rule: '!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains',
           message:
-            'clients know the present domain: write the new one before it, and take the old one out when they have moved',
+            'domains must still include the current first domain, because clients use it. Add the new domain before it, and remove the old domain after the clients have migrated',
         },
         {
           rule: '!has(oldSelf.hosts) || !has(self.hosts) || oldSelf.hosts.all(name, !(name in self.hosts) || oldSelf.hosts[name][0] in self.hosts[name])',
           message:
-            'clients know the present host: write the new one before it, and take the old one out when they have moved',
+            'hosts must still include the current first hostname of each API, because clients use it. Add the new hostname before it, and remove the old hostname after the clients have migrated',
         },
       ),
     )
-    .describe('How users reach the APIs from outside of the cluster. Default: not at all.');
+    .describe(
+      'External access to the OpenStack APIs through a Gateway, Ingresses or Services. If omitted, the APIs are reachable only inside the cluster.',
+    );
 }
 
 export type PublicEndpoints = z.output<ReturnType<typeof publicEndpoints>>;

@@ -1,6 +1,6 @@
 /** Options of OpenStack's services of one meaning, which `extraConfig` may not set. */
 interface Refused {
-  /** Ends the sentence "auth_url of [keystone_authtoken] in nova.conf …". */
+  /** Ends the sentence "option auth_url in section [keystone_authtoken] of nova.conf …". */
   readonly says: string;
   /** As the services name them today and did once; with its section where the name alone says too little. */
   readonly options: string;
@@ -16,7 +16,7 @@ interface Refused {
  */
 export const refusedOptions = {
   credential: {
-    says: 'is a credential, which everybody who may read this resource would read: leave it out, and use the fields of the spec that name a Secret',
+    says: 'must not be set, because it is a credential that every reader of this resource could see. Remove the option, and use a spec field that references a Secret',
     options: `
       access_key access_secret access_token admin_token application_credential_secret asyncio_connection
       asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string
@@ -33,7 +33,7 @@ export const refusedOptions = {
       glance,nova,barbican: approle_role_id approle_secret_id fixed_key root_token_id`,
   },
   destination: {
-    says: 'decides who is given passwords, tokens or files of the service: leave it out, and name the resources that it is to use in the spec',
+    says: 'must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead',
     options: `
       access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint
       endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint
@@ -52,7 +52,7 @@ export const refusedOptions = {
       glance,nova,barbican: auth_endpoint barbican_endpoint vault_url verify_ssl`,
   },
   access: {
-    says: 'decides who is let in, and to what: leave it out, and give roles to users in Keystone',
+    says: 'must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead',
     options: `
       delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs
       policy_file service_token_roles service_token_roles_required keystone_authtoken/service_type
@@ -68,7 +68,7 @@ export const refusedOptions = {
       placement,neutron,nova: auth_strategy`,
   },
   code: {
-    says: 'decides what code or command is run, or with whose rights: leave it out, and build what you need into the image',
+    says: 'must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead',
     options: `
       api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group
       helper_command log_config log_config_append proxies user
@@ -85,18 +85,18 @@ export const refusedOptions = {
       glance,nova,barbican: api_class key_manager/backend`,
   },
   node: {
-    says: 'takes for servers what is the node’s own, or changes the node for everybody on it: leave it out, and have the owner of the nodes prepare them',
+    says: 'must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes',
     options: `
       nova: cpu_power_management cpu_power_management_strategy device_spec images_volume_group inject_partition
         passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path`,
   },
   log: {
-    says: 'decides how the lines of the log are written, and a password that is cut there is not known for one and is shown: leave it out',
+    says: 'must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option',
     options: `
       logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix`,
   },
   wiring: {
-    says: 'is set by the operator, whose other parts rely on it: leave it out, and use the field of the spec for it if there is one',
+    says: 'must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists',
     options: `
       auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path
       memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue

@@ -282,7 +282,7 @@ export function siblingRules(base: string): readonly Rule[] {
   return [
     {
       rule: `!has(self.image) || !self.image.matches('(^|/)${base}(:[^/@]*)?@')`,
-      message: `image stands for several images, of which ${base} is one: write it with a tag and without a digest`,
+      message: `image must use a tag instead of a digest, because the operator derives the names of related images from the ${base} image`,
     },
   ];
 }

@@ -146,12 +146,25 @@ function expiry({ of, at, time, nearFrom }: End, now: number): Told {
 
 export const certificateField = z
   .object({
-    caBundle: z.string().max(16_384).describe('Whom its clients have to trust, in PEM.'),
-    nextCABundle: z.string().max(16_384).optional().describe('Who signs it once that is in tls.caBundle, in PEM.'),
-    notAfter: z.string().max(20).optional().describe('When it ends, or an authority above it.'),
+    caBundle: z
+      .string()
+      .max(16_384)
+      .describe('PEM-encoded CA certificates that clients must trust to connect to the API.'),
+    nextCABundle: z
+      .string()
+      .max(16_384)
+      .optional()
+      .describe(
+        'PEM-encoded certificate of the CA that will sign the next API certificate. The operator switches to that certificate after this CA is added to spec.tls.caBundle.',
+      ),
+    notAfter: z
+      .string()
+      .max(20)
+      .optional()
+      .describe('Expiry time of the API certificate, or of a CA certificate in its chain if that expires first.'),
   })
   .optional()
-  .describe('The certificate of the API.');
+  .describe('TLS certificate that the API currently serves.');
 
 export interface CertificateStatus {
   readonly certificate?: z.output<typeof certificateField>;

@@ -6,7 +6,7 @@ import { refusedUnless, text } from '../validation.ts';
 const maxCertificateHours = 87_600;
 
 const subjectValues = (what: string, value: z.ZodString = z.string().min(1).max(64)) =>
-  z.array(value).min(1).max(4).optional().describe(`${what} of the subject.`);
+  z.array(value).min(1).max(4).optional().describe(`${what} in the certificate subject.`);
 
 export const certificateOptions = z
   .strictObject({
@@ -24,20 +24,20 @@ export const certificateOptions = z
         organizationalUnits: subjectValues('Organizational units (OU)'),
         countries: subjectValues(
           'Countries (C)',
-          text(2, /^[A-Z]{2}$/, 'a country must be a two-letter code, such as DE'),
+          text(2, /^[A-Z]{2}$/, 'each entry of countries must be a two-letter uppercase country code, such as DE'),
         ),
         provinces: subjectValues('States or provinces (ST)'),
         localities: subjectValues('Localities (L)'),
       })
       .optional()
-      .describe('Other attributes of the subject.'),
+      .describe('Attributes of the certificate subject other than the common name.'),
     durationHours: z
       .int()
       .min(1)
       .max(maxCertificateHours)
       .optional()
       .describe(
-        'Lifetime in hours. A certificate never outlives its CA, and an issuer can shorten the lifetime. Defaults to 2160 (90 days).',
+        'Lifetime of the certificate in hours. A certificate never outlives its CA, and an issuer can shorten the lifetime. Defaults to 2160 (90 days).',
       ),
     renewBeforeHours: z
       .int()
@@ -45,7 +45,7 @@ export const certificateOptions = z
       .max(maxCertificateHours - 1)
       .optional()
       .describe(
-        'How many hours before its expiry the certificate is renewed. Must be less than durationHours. Defaults to a third of the lifetime.',
+        'Number of hours before expiry at which the certificate is renewed. Must be less than durationHours. Defaults to one third of the lifetime.',
       ),
     keyType: z
       .enum(apiKeyTypes)
@@ -61,4 +61,6 @@ export const certificateOptions = z
     }),
   )
   .optional()
-  .describe('Subject, lifetime and key type of API certificates. A change reissues the certificates.');
+  .describe(
+    'Subject, lifetime and key type of the API certificates. Changing these settings reissues the certificates.',
+  );

@@ -14,14 +14,14 @@ import { certificateOptions } from './certificate-options.ts';
 /** TLS of all APIs of a cloud, which go from step to step together. */
 export const cloudTLS = z
   .strictObject({
-    enabled: z.boolean().default(false).describe('Whether the APIs speak TLS.'),
+    enabled: z.boolean().default(false).describe('Whether the OpenStack APIs serve TLS. Defaults to false.'),
     issuerRef,
     caSecretName,
     certificate: certificateOptions,
   })
   .prefault({})
   .describe(
-    'TLS of the APIs, by an authority that is made for this cloud unless another is named. All of it may be changed while the cloud runs.',
+    'TLS configuration of all OpenStack APIs. The operator generates a CA unless issuerRef or caSecretName is set. You can change these settings on a running control plane.',
   );
 
 export interface Cloud {
