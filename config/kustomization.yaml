@@ -1,6 +1,10 @@
-# What `kubectl apply -k config/` installs: least-privilege RBAC and two replicas of the operator. What must outlive the
-# operator comes by its own commands, and first: its namespace (`kubectl apply -f config/namespace.yaml`) and the CRDs
-# (`kubectl apply -k crds/`). So `kubectl delete -k config/` takes the operator away, and no cloud with it.
+# Installs the operator (two replicas), its RBAC permissions and its admission policies. Create the namespace and the
+# CRDs first:
+#   kubectl apply -f config/namespace.yaml
+#   kubectl apply --server-side -k crds/
+#   kubectl apply -k config/
+# The namespace and the CRDs are not included here, so that `kubectl delete -k config/` does not delete any control
+# plane.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -14,7 +18,7 @@ resources:
 configurations:
   - names.yaml
 replacements:
-  # One list for both: the operator reads it when it starts, the policy has it in itself.
+  # Copies the list of allowed images from the operator's ConfigMap into the admission policy.
   - source:
       kind: ConfigMap
       name: allowed-images

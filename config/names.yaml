@@ -1,5 +1,5 @@
-# What kustomize 5.4 does not know: without it a namePrefix would leave the policies without their bindings, and in
-# force for nobody.
+# Configures Kustomize to update policyName in the bindings when it renames an admission policy. Kustomize 5.4 does not
+# do this by default, so a namePrefix would disable the policies.
 nameReference:
   - kind: ValidatingAdmissionPolicy
     group: admissionregistration.k8s.io

@@ -1,5 +1,6 @@
-# Of the operator, and of the key by which it knows what it has made. It is not in what `kubectl delete -k config/`
-# takes: without the key, data that was left by `deletionPolicy: Retain` has to be adopted by hand.
+# The operator's namespace. It also contains the key that the operator uses to sign the objects that it creates.
+# `kubectl delete -k config/` does not delete this namespace. If the key is lost, you must manually adopt any data that
+# was kept by `deletionPolicy: Retain`.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,6 +1,8 @@
-# A cloud of which any one node may be lost: three of each server that holds data and of Keystone, two of each other API.
-# It wants three nodes (`npm start -- --nodes 3 --file samples/controlplane-ha.yaml`). Glance has one volume, and so one Pod;
-# Memcached is one, for what it loses is asked again. Its computes only pretend.
+# A highly available control plane that tolerates the loss of one node. It requires three nodes.
+# MariaDB, RabbitMQ, the OVN databases and Keystone run three replicas. Placement, Neutron and Nova run two. Glance and
+# Memcached run one. Nova uses the fake driver, which runs no virtual machines.
+# To try it in the sandbox, run:
+#   npm start -- --nodes 3 --file samples/controlplane-ha.yaml
 apiVersion: openstack.k8s.io/v1alpha1
 kind: OpenStackControlPlane
 metadata:

@@ -1,5 +1,6 @@
-# A cloud with several of each API, with room, on nodes for it. Its databases and its broker are one each;
-# `availability: HA` makes three of them. Its computes only pretend.
+# A larger control plane with multiple API replicas, resource requests, node selectors and configuration overrides.
+# MariaDB, RabbitMQ and the OVN databases run one replica each. To run them as clusters, set `availability: HA`.
+# Nova uses the fake driver, which runs no virtual machines.
 apiVersion: openstack.k8s.io/v1alpha1
 kind: OpenStackControlPlane
 metadata:

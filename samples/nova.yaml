@@ -10,5 +10,5 @@ spec:
   placementRef: placement
   glanceRef: glance
   neutronRef: neutron
-  # Its computes only pretend: there is no hypervisor to be had in a trial.
+  # The fake driver runs no virtual machines, so this sample does not require a hypervisor.
   virtType: fake

@@ -46,7 +46,8 @@ if (process.argv[1] === import.meta.filename) {
   const { packages } = read('package-lock.json') as { packages: Record<string, Package> };
   const { allowScripts = {} } = read('package.json') as { allowScripts?: Record<string, boolean> };
   const problems = problemsIn(packages, allowScripts);
-  for (const problem of problems) console.error(`${problem}; the lists are in scripts/packages.ts`);
+  for (const problem of problems) console.error(`${problem}. The allowlists are in scripts/packages.ts`);
   if (problems.length > 0) process.exitCode = 1;
-  else console.log(`${Object.keys(packages).length - 1} packages: licences and install scripts are as agreed`);
+  else
+    console.log(`${Object.keys(packages).length - 1} packages checked: all licenses and install scripts are allowed`);
 }

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# release.sh REGISTRY[/PATH]  - makes the operator's image and its chart, and pushes both: image openstack-operator, chart charts/openstack-operator.
-# Log in before, with `skopeo login` and `helm registry login`. A registry on this machine may speak plain HTTP. Needs root, and no container runtime.
-# The same sources on the same Debian packages give the same digest. In dist/release: the chart, kubectl-openstack, the list of what is in the image (CycloneDX).
+# Usage: release.sh REGISTRY[/PATH]
+# Builds the operator image and the Helm chart, and pushes them as openstack-operator and charts/openstack-operator.
+# Log in first with `skopeo login` and `helm registry login`. A registry on localhost is accessed over plain HTTP. The
+# script requires root, but no container runtime. The same sources and Debian packages produce the same image digest.
+# The script writes the chart, kubectl-openstack and a CycloneDX SBOM of the image to dist/release.
 cluster=$(cd "$(dirname "$0")/../cluster" && pwd)
 . "$cluster/env.sh"
 need_root
@@ -34,5 +36,5 @@ tar -xOf "$(find "$image_home" -name 'base-*.tar')" --wildcards './var/lib/dpkg/
 jq --slurpfile debian "$out/debian.json" '.components += $debian[0]' dist/sbom.cdx.json >"$out/sbom.cdx.json"
 rm "$out/debian.json" "$out/digest"
 
-say "image $to/openstack-operator@$digest"
-say "helm install openstack-operator oci://$to/charts/openstack-operator --version $version --namespace openstack-operator --create-namespace"
+say "Pushed the image $to/openstack-operator@$digest"
+say "To install this release, run: helm install openstack-operator oci://$to/charts/openstack-operator --version $version --namespace openstack-operator --create-namespace"

@@ -2,11 +2,11 @@
 var parts = process.versions.node.split('.').map(Number);
 if (parts[0] < 22 || (parts[0] === 22 && parts[1] < 19)) {
   console.error(
-    'openstack-operator needs Node 22.19 or newer; this is ' +
+    'openstack-operator requires Node.js 22.19 or later, but found version ' +
       process.versions.node +
       ' at ' +
       process.execPath +
-      '.\nIn a checkout on Linux (x64, arm64), `npm ci` without --omit=optional brings a Node 24 that its commands take.',
+      '.\nUpgrade Node.js. On Linux (x64 or arm64), you can instead run `npm ci` without --omit=optional, which installs Node.js 24 for the npm scripts.',
   );
   process.exit(1);
 }

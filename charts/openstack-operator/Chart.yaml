@@ -1,6 +1,6 @@
 apiVersion: v2
 name: openstack-operator
-description: Brings up and runs a whole OpenStack cloud on plain Kubernetes. Every resource is a state machine you can look at.
+description: A Kubernetes operator that deploys and manages OpenStack.
 type: application
 version: 0.1.0
 appVersion: 0.1.0

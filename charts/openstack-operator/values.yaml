@@ -1,42 +1,53 @@
-# Overrides for the operator image. By default, the chart runs the image of its own release, by digest.
+# Overrides for the operator image. By default, the chart uses the image of its own release, pinned by digest.
 image:
-  # Set only the repository to pull the image of the release from a mirror.
+  # Repository of the operator image. To pull the released image from a mirror, set only this value.
   repository: ''
-  # A tag or a digest pins the image, also across chart upgrades. The digest takes precedence.
+  # Tag of the operator image. If set, chart upgrades do not change the image.
   tag: ''
+  # Digest of the operator image. Takes precedence over `image.tag`. If set, chart upgrades do not change the image.
   digest: ''
-# Secrets with which nodes pull it: [{name: …}].
+# Secrets for pulling the operator image, such as `[{name: registry-credentials}]`.
 imagePullSecrets: []
 
-# One leads, the others have their caches warm and take over.
+# Number of operator Pods. One Pod is the leader, and the others are on standby.
 replicas: 2
-# MiB. Half of the limit is for objects of JavaScript; docs/configure/resources.md says how much a cloud takes.
 memory:
+  # Memory request of the operator container, in MiB.
   request: 128
+  # Memory limit of the operator container, in MiB. The JavaScript heap is limited to half of this value.
   limit: 384
+# CPU request of the operator container.
 cpuRequest: 50m
+# Name of the PriorityClass for the operator Pods.
 priorityClassName: ''
+# Node selector for the operator Pods.
 nodeSelector: {}
+# Tolerations for the operator Pods.
 tolerations: []
 
-# Cluster: clouds of all namespaces. Namespace: of that of this release alone, by a Role; it has no right anywhere else.
+# Namespaces that the operator manages. `Cluster` manages all namespaces. `Namespace` manages only the namespace of the
+# Helm release, and grants the operator no permissions outside it.
 scope: Cluster
 
-# What clouds run.
+# Settings for the OpenStack services that the operator deploys.
 clouds:
-  # Release of OpenStack for new clouds; empty: the newest that is supported for long. What exists stays at its release.
+  # Default OpenStack release for new control planes. Existing control planes keep their release. If empty, the operator
+  # uses the latest SLURP (skip-level upgrade) release that it supports.
   release: ''
-  # Where images come from, and the second half of their tags.
+  # Registry and path of the OpenStack images.
   imagePrefix: quay.io/openstack.kolla
+  # Base distribution of the OpenStack images. Image tags have the form `RELEASE-DISTRO`.
   distro: ubuntu-noble
-  # What may run besides: images, or what they begin with, each with its registry.
+  # Images or image prefixes that are allowed in addition to `clouds.imagePrefix`. Include the registry in each entry.
   allowedImages: []
-  # Secret for pulling images, in each cloud's namespace.
+  # Name of the Secret for pulling the OpenStack images. The Secret must exist in the namespace of each control plane.
   pullSecret: ''
-  # Parts that need root on nodes (Open vSwitch, libvirt), in namespaces that enforce Pod Security `privileged`.
+  # Whether to run the privileged Pods that compute and network nodes require, such as libvirt and Open vSwitch. The
+  # namespace of the control plane must also enforce the `privileged` Pod Security level.
   allowPrivileged: false
 
-# Of the operator's Pods: metrics are for namespaces with the label `metrics: enabled`.
+# Whether to create a NetworkPolicy for the operator Pods. The policy allows access to the metrics only from namespaces
+# with the label `metrics: enabled`.
 networkPolicy: true
-# More flags: `--log-level=debug`.
+# Additional command-line flags for the operator, such as `--log-level=debug`.
 extraArgs: []

@@ -1,7 +1,8 @@
--- How a resource of openstack.k8s.io does, for Argo CD: by its status, where the operator has seen its present spec.
+-- Argo CD health check for openstack.k8s.io resources. It uses the conditions only if the status matches the current
+-- spec.
 local status = obj.status or {}
 if status.observedGeneration ~= obj.metadata.generation then
-  return { status = "Progressing", message = "the operator has not looked at this spec yet" }
+  return { status = "Progressing", message = "Waiting for the operator to reconcile the latest spec" }
 end
 
 local conditions = {}
@@ -9,7 +10,7 @@ for _, condition in ipairs(status.conditions or {}) do
   conditions[condition.type] = condition
 end
 
--- The first that is True says it.
+-- The first condition that is True determines the health status.
 local order = { { "Paused", "Suspended" }, { "Stalled", "Degraded" }, { "Ready", "Healthy" } }
 for _, entry in ipairs(order) do
   local condition = conditions[entry[1]]

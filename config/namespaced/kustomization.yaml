@@ -1,6 +1,7 @@
-# One operator for one namespace, in which it runs itself: a Role there, and no right anywhere else. For another namespace
-# write another `namespace:` here, or in a kustomization of your own that has this folder among its `resources`. Each has
-# an operator of its own; none knows of the others. docs/installation/namespace-scoped.md says what it goes without.
+# Installs an operator that manages only the namespace in which it runs. It has a Role in that namespace and no other
+# permissions. To use a different namespace, change `namespace` below, or set it in your own kustomization that lists
+# this directory in `resources`. Each namespace needs a separate operator.
+# For the limitations, see docs/installation/namespace-scoped.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: cloud

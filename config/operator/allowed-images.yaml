@@ -1,7 +1,9 @@
-# What may run in clouds: images, or what they begin with, each with its registry (docker.io too), separated by commas.
-# It is for an admission policy and for the operator, which reads it when it starts. After a change:
-# `kubectl apply -k config/ && kubectl -n openstack-operator rollout restart deployment/openstack-operator`.
-# docs/secure/restrict-images.md tells more.
+# Comma-separated list of the images and image prefixes that control planes can use. Include the registry in each entry,
+# even docker.io. The admission policy and the operator both enforce this list.
+# The operator reads the list at startup. After you change it, run:
+#   kubectl apply -k config/
+#   kubectl -n openstack-operator rollout restart deployment/openstack-operator
+# For details, see docs/secure/restrict-images.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:

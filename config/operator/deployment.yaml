@@ -12,7 +12,7 @@ metadata:
   labels:
     app.kubernetes.io/name: openstack-operator
 spec:
-  # One leads, the other has its caches warm and takes over.
+  # One replica is the leader. The other is a standby that keeps its caches synchronized for fast failover.
   replicas: 2
   selector:
     matchLabels:
@@ -45,7 +45,7 @@ spec:
           args:
             - --log-format=json
             - --http-host=0.0.0.0
-            # On the Pod's loopback: `kubectl port-forward` reaches it, nobody else on the network does.
+            # The web UI listens only on the Pod's loopback interface. Use `kubectl port-forward` to access it.
             - --web-port=8081
             - --allowed-images=$(ALLOWED_IMAGES)
           env:
@@ -54,7 +54,8 @@ spec:
                 configMapKeyRef:
                   name: allowed-images
                   key: images
-            # Of a limit of 384Mi: the rest is for the code, buffers and the young generation, of which the image says how large it is.
+            # Limits the JavaScript heap to half of the memory limit. Code, buffers and the young generation use the
+            # rest.
             - name: NODE_OPTIONS
               value: --max-old-space-size=192
           ports:

@@ -1,4 +1,4 @@
-# The operator itself, without any rights: part of either way to install it.
+# The operator without its RBAC permissions. The cluster-wide and namespace-scoped installations both include this base.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

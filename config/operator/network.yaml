@@ -1,5 +1,5 @@
-# Who reaches the operator: for its metrics a namespace that bears the label `metrics: enabled`, such as Prometheus'. The
-# kubelet's probes and `kubectl port-forward` come from the node, which is always let in.
+# Allows access to the operator's metrics port only from namespaces with the label `metrics: enabled`. Add this label to
+# the Prometheus namespace. The policy does not affect kubelet probes or `kubectl port-forward`.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

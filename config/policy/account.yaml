@@ -1,7 +1,8 @@
-# What the operator's account may not do though its ClusterRole would let it: it is to make clouds, and to be of no use for
-# anything else, whoever has its token. Kubernetes checks it at each write. It holds for every account that may write the
-# status of our resources and has openstack-operator in its name, wherever it is installed: kustomize's namePrefix, nameSuffix
-# and namespace change nothing. Whoever gives the account another name altogether has to write that here.
+# Admission policies that restrict the operator's ServiceAccount further than RBAC can. They limit the damage that an
+# attacker can cause with the operator's token.
+# The policies apply to every ServiceAccount that has openstack-operator in its name and can update the status of
+# openstack.k8s.io resources. They still apply if you set namePrefix, nameSuffix or namespace in Kustomize. If you give
+# the ServiceAccount a different name, update the matchConditions below.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -39,7 +40,7 @@ spec:
       expression: request.resource.resource + ' ' + request.namespace + '/' + request.name
     - name: isResource
       expression: request.resource.group == 'openstack.k8s.io'
-    # By which the operator knows what it has made: it is no cloud's.
+    # The Secret with the operator's signing key, which does not belong to a control plane.
     - name: isKey
       expression: >-
         request.resource.resource == 'secrets' && request.name == 'openstack-operator-digest-key'
@@ -48,7 +49,7 @@ spec:
       expression: 'request.operation == "CREATE" ? object : oldObject'
     - name: after
       expression: 'request.operation == "DELETE" ? oldObject : object'
-    # A resource of ours controls it: a service of a control plane, or what was made for one.
+    # Whether the object's controller is an openstack.k8s.io resource.
     - name: wasControlled
       expression: >-
         variables.before.metadata.?ownerReferences.orValue([]).exists(owner,
@@ -57,10 +58,10 @@ spec:
       expression: >-
         variables.after.metadata.?ownerReferences.orValue([]).exists(owner,
         owner.?controller.orValue(false) && owner.apiVersion.startsWith('openstack.k8s.io/'))
-    # By a person who may change it: the operator cannot write that itself.
+    # Whether a user has allowed adoption of the object. The operator cannot add this annotation to an unmanaged object.
     - name: wasHandedOver
       expression: variables.before.metadata.?annotations['openstack.k8s.io/allow-adoption-by'].hasValue()
-    # So it is by its label, its proof, or who controls it.
+    # Whether the operator manages the object, based on its controller, adoption annotation, label or signature.
     - name: wasOurs
       expression: >-
         variables.wasControlled || variables.wasHandedOver
@@ -69,7 +70,8 @@ spec:
     - name: isSameInside
       expression: >-
         request.operation == 'UPDATE' && object.?spec == oldObject.?spec && object.?data == oldObject.?data
-    # Otherwise a first write could make it ours, and a second one do as it likes; or an owner that is none have it deleted.
+    # Whether the ownership metadata is unchanged. Without this check, the operator could claim an object in one request
+    # and modify it in the next, or have it garbage-collected by adding a nonexistent owner.
     - name: isAsMuchOurs
       expression: >-
         request.operation == 'UPDATE' && object.metadata.?labels == oldObject.metadata.?labels
@@ -78,17 +80,17 @@ spec:
         && object.metadata.?annotations['openstack.k8s.io/allow-adoption-by'] == oldObject.metadata.?annotations['openstack.k8s.io/allow-adoption-by']
   validations:
     - expression: "!request.namespace.startsWith('kube-')"
-      messageExpression: "variables.at + ': the operator changes nothing in the namespaces of Kubernetes'"
+      messageExpression: "variables.at + ': the operator must not modify objects in kube-* namespaces. Use a different namespace for the control plane'"
     - expression: >-
         variables.isResource || variables.isKey || request.operation == 'DELETE'
         || (request.operation == 'UPDATE' && (variables.wasHandedOver || !variables.wasOurs))
         || variables.after.metadata.?labels['app.kubernetes.io/managed-by'].orValue('') == 'openstack-operator'
-      messageExpression: "variables.at + ': what the operator makes has the label app.kubernetes.io/managed-by=openstack-operator'"
-    # What is adopted is handed over by who may change it: the operator cannot make anything its own.
+      messageExpression: "variables.at + ': objects that the operator creates or updates must have the label app.kubernetes.io/managed-by=openstack-operator'"
+    # The operator can adopt an object only after a user with write access has allowed the adoption.
     - expression: variables.isResource || variables.isKey || variables.wasOurs
       messageExpression: >-
-        variables.at + ': the operator did not make it, and leaves it as it is; whoever wants to hand it over
-        annotates it with openstack.k8s.io/allow-adoption-by'
+        variables.at + ': the operator must not modify objects that it did not create. To allow adoption,
+        annotate the object with openstack.k8s.io/allow-adoption-by'
     - expression: >-
         !variables.isResource
         || (request.operation == 'CREATE' && variables.isControlled)
@@ -96,14 +98,14 @@ spec:
         || (request.operation == 'UPDATE' && variables.wasOurs && (variables.isControlled || variables.isSameInside))
         || (variables.isSameInside && variables.isAsMuchOurs)
       messageExpression: >-
-        variables.at + ": its spec is a person's; the operator writes those alone that it makes for a control plane; whoever
-        wants to hand it over to one annotates it with openstack.k8s.io/allow-adoption-by"
+        variables.at + ': the operator must not create, modify or delete a resource that does not belong to a control plane.
+        To allow a control plane to adopt it, annotate it with openstack.k8s.io/allow-adoption-by'
     - expression: "request.resource.resource != 'secrets' || request.operation != 'CREATE' || object.?type.orValue('Opaque') == 'Opaque'"
-      messageExpression: "variables.at + ': the operator makes Secrets of the type Opaque alone, not ' + object.type"
+      messageExpression: "variables.at + ': Secrets that the operator creates must have the type Opaque, not ' + object.type"
     - expression: >-
         request.resource.resource != 'services' || request.operation == 'DELETE' || variables.isSameInside
         || (object.spec.?type.orValue('ClusterIP') != 'ExternalName' && object.spec.?externalIPs.orValue([]).size() == 0)
-      messageExpression: "variables.at + ': a Service of the operator leads to its Pods, by no external name or address'"
+      messageExpression: "variables.at + ': Services that the operator manages must not have the type ExternalName or set externalIPs'"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -129,7 +131,7 @@ spec:
         request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*openstack-operator[^:]*$')
         && authorizer.group('openstack.k8s.io').resource('keystones').subresource('status').namespace(request.namespace)
         .check('update').allowed()
-    # What somebody else has put there is not of its doing while it leaves the Pods as they are.
+    # Skips updates that do not change the Pod spec, so that changes by other users do not block the operator.
     - name: other-pods
       expression: request.operation == 'CREATE' || object.spec.template.spec != oldObject.spec.template.spec
   variables:
@@ -141,7 +143,7 @@ spec:
       expression: variables.pod.containers + variables.pod.?initContainers.orValue([])
     - name: volumes
       expression: variables.pod.?volumes.orValue([])
-    # Parts on nodes: their namespace admits them, and they run on nodes alone that somebody has labelled for this cloud.
+    # Node agents: DaemonSets in a privileged namespace that run only on nodes that are labeled for that namespace.
     - name: isNodePart
       expression: >-
         request.resource.resource == 'daemonsets'
@@ -149,16 +151,16 @@ spec:
         && ['openstack.k8s.io/network', 'openstack.k8s.io/compute'].exists(role,
         variables.pod.?nodeSelector[role].orValue('').startsWith(request.namespace + '.'))
   validations:
-    # One that looks after its own namespace alone has the cloud there.
+    # Only a namespace-scoped operator can create workloads in its own namespace.
     - expression: >-
         !request.userInfo.username.startsWith('system:serviceaccount:' + request.namespace + ':')
         || !authorizer.group('openstack.k8s.io').resource('keystones').subresource('status').check('update').allowed()
-      messageExpression: "variables.at + ': a cloud has a namespace of its own, and not that of the operator'"
+      messageExpression: "variables.at + ': OpenStack workloads must not run in the operator namespace. Create the resource in a different namespace'"
     - expression: >-
         variables.pod.?automountServiceAccountToken.orValue(true) == false
         && variables.pod.?serviceAccountName.orValue('default') in ['', 'default']
         && variables.volumes.all(volume, !volume.?projected.sources.orValue([]).exists(source, has(source.serviceAccountToken)))
-      messageExpression: "variables.at + ': Pods of a cloud have no account in the API'"
+      messageExpression: "variables.at + ': OpenStack Pods must use the default ServiceAccount and must not mount a ServiceAccount token'"
     - expression: >-
         variables.isNodePart || (
         !variables.pod.?hostNetwork.orValue(false) && !variables.pod.?hostPID.orValue(false) && !variables.pod.?hostIPC.orValue(false)
@@ -169,9 +171,9 @@ spec:
         && container.?securityContext.capabilities.add.orValue([]).size() == 0
         && container.?ports.orValue([]).all(port, port.?hostPort.orValue(0) == 0)))
       messageExpression: >-
-        variables.at + ': only a DaemonSet has a part in its nodes, in a namespace with the label
-        pod-security.kubernetes.io/enforce=privileged, and on nodes with the label openstack.k8s.io/network or
-        openstack.k8s.io/compute=' + request.namespace + '.NAME'
+        variables.at + ': a workload with host access or elevated privileges must be a DaemonSet in a namespace with the label
+        pod-security.kubernetes.io/enforce=privileged. It must select nodes whose label openstack.k8s.io/network or
+        openstack.k8s.io/compute has the value ' + request.namespace + '.NAME'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

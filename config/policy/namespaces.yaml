@@ -1,6 +1,7 @@
-# Pods look for a Service as mariadb.a.svc, and their resolver tries that first with the ends that Kubernetes gives it. With
-# .svc.cluster.local it is the Pod `mariadb` of a Service `a` in a namespace `svc`: whoever had that namespace would be sent
-# the passwords of every cloud, and much else that is meant for others. docs/installation/namespace-scoped.md says why it is this name alone.
+# Prevents the creation of a namespace named `svc`, which could be used to intercept traffic.
+# Pods connect to Services by names such as mariadb.a.svc. The DNS resolver first appends the search domain
+# svc.cluster.local, and the resulting name matches the Pod `mariadb` of a Service `a` in the namespace `svc`. The owner
+# of that namespace could therefore receive the passwords of every control plane.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -18,8 +19,8 @@ spec:
   validations:
     - expression: "object.metadata.?name.orValue('') != 'svc'"
       message: >-
-        a namespace called svc is sent what Pods of all others send to their own Services, passwords among it: choose another
-        name
+        metadata.name must not be svc, because that namespace could intercept traffic, including passwords, that Pods send to
+        Services in other namespaces. Choose a different name
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

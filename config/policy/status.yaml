@@ -1,7 +1,11 @@
-# A status is written by an operator alone. Whoever grants the `resources: ['*']` of our group in a namespace grants the
-# statuses with it, and by a status an operator knows what it has done. It holds for who may write them in that namespace and
-# not everywhere; an operator of one namespace is known by its account there, which has openstack-operator in its name. Taking
-# a status away is free to all: it is found again. For operators of one namespace: kubectl apply -f config/policy/status.yaml
+# Allows only the operator to update the status of openstack.k8s.io resources, because the status records completed
+# work.
+# A Role that grants `resources: ['*']` in this API group also grants access to the status subresources. This policy
+# restricts users who have that permission in a namespace but not cluster-wide. It exempts a namespace-scoped operator,
+# which it identifies by a ServiceAccount in that namespace with openstack-operator in its name. Users can still clear a
+# status, and the operator then reconstructs it.
+# With a namespace-scoped installation, apply this policy separately:
+#   kubectl apply -f config/policy/status.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -22,11 +26,11 @@ spec:
         !request.userInfo.username.matches('^system:serviceaccount:' + request.namespace + ':[^:]*openstack-operator[^:]*$')
         && !authorizer.group('openstack.k8s.io').resource('keystones').subresource('status').check('update').allowed()
   validations:
-    # The second is what the API server fills in.
+    # The second value is the default that the API server sets on an empty status.
     - expression: "object.?status.orValue({}) == {} || object.?status.orValue({}) == {'observedGeneration': -1}"
       messageExpression: >-
-        request.resource.resource + ' ' + request.namespace + '/' + request.name + ': its status is written by the operator
-        alone; take it away, and it is found again'
+        request.resource.resource + ' ' + request.namespace + '/' + request.name + ': status must be updated only by the
+        operator. To reset the status, remove it, and the operator reconstructs it'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

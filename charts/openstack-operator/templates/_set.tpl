@@ -1,4 +1,4 @@
-{{- /* Sets in an object of config/ what the values and the namespace of the release say. */ -}}
+{{- /* Applies the values and the release namespace to an object from config/. */ -}}
 {{- define "openstack-operator.set" -}}
 {{- $object := .object -}}
 {{- $clouds := .values.clouds -}}

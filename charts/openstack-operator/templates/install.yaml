@@ -1,6 +1,6 @@
 {{- /*
-What `kubectl apply -k crds/` and `kubectl apply -k config/` (or config/namespaced/) install, file by file; values.yaml
-says what may differ. CRDs are no part of what `helm uninstall` takes: with them every cloud would go.
+Renders the manifests from crds/ and config/ (or config/namespaced/), and applies the values to them.
+`helm uninstall` keeps the CRDs, because deleting them would delete every control plane.
 */ -}}
 {{- $values := include "openstack-operator.values" . | fromYaml -}}
 {{- range $path, $text := .Files.Glob "definitions/*s.yaml" }}

@@ -18,3 +18,14 @@ export function text(most: number, form: RegExp, instead: string) {
 export function refusedUnless(...rules: readonly Rule[]): Record<string, unknown> {
   return { 'x-kubernetes-validations': rules };
 }
+
+const objectNameForm = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
+
+/** A name of an object: of the same namespace, or of the cluster. */
+export function objectName(what: string, most = 63) {
+  return text(
+    most,
+    objectNameForm,
+    `the name of ${what} must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit`,
+  );
+}

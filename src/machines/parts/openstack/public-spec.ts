@@ -111,7 +111,7 @@ export function publicEndpoints(names: readonly string[]) {
         .enum(['https', 'http'])
         .optional()
         .describe(
-          'Scheme of the public URLs. Defaults to https with gateway or ingress. With only service, defaults to http unless tls.enabled is true.',
+          'Scheme of the public URLs. Defaults to https with gateway or ingress, and to http with service, because a Service does not terminate TLS.',
         ),
       port: z
         .int()

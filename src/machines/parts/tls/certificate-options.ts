@@ -16,7 +16,7 @@ export const certificateOptions = z
       .max(64)
       .optional()
       .describe(
-        "Common name (CN) of the subject. Defaults to the DNS name of the API's Service, or to the Service name if the DNS name exceeds 64 characters.",
+        "Common name (CN) in the certificate subject. Defaults to the DNS name of the API's Service, or to the Service name if the DNS name exceeds 64 characters.",
       ),
     subject: z
       .strictObject({
@@ -51,7 +51,7 @@ export const certificateOptions = z
       .enum(apiKeyTypes)
       .optional()
       .describe(
-        "Algorithm and size of the private key. Defaults to ECDSA-P256, or to cert-manager's default with issuerRef.",
+        "Algorithm and size of the certificate's private key. Defaults to ECDSA-P256, or to the cert-manager default if issuerRef is set.",
       ),
   })
   .meta(

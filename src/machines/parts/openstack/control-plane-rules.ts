@@ -1,0 +1,50 @@
+import type { Rule } from '../../engine/kind.ts';
+
+/** Holds where this field of a block is absent or meets the condition. */
+const where = (field: string, condition: string): string => `(!has(${field}) || ${field} ${condition})`;
+const highly = (who: string): string => `(has(${who}.availability) && ${who}.availability == 'HA')`;
+const databases = ['mariadb', 'rabbitmq'].map((each) => `self.${each}.replicas`);
+const ofNetwork = ['north', 'south'].map((each) => `self.ovnNetwork.${each}boundDBReplicas`);
+
+/** The validation rules that span several sections of a control plane. */
+export const controlPlaneRules: readonly Rule[] = [
+  {
+    rule:
+      `${highly('self')} || (${databases.map((each) => where(each, '<= 1')).join(' && ')} && ` +
+      `(!has(self.ovnNetwork) || ${ofNetwork.map((each) => where(each, '<= 1')).join(' && ')}))`,
+    message: 'availability must be HA to run more than one replica of MariaDB, RabbitMQ or an OVN database',
+  },
+  {
+    rule: databases.map((each) => where(each, 'in [0, 1, 3, 5]')).join(' && '),
+    message:
+      'mariadb.replicas and rabbitmq.replicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance',
+  },
+  {
+    rule: `${highly('self')} || !${highly('oldSelf')}`,
+    message:
+      'availability must remain HA, because clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas',
+  },
+  {
+    rule: "self.storageBackend == 'pvc'",
+    message: 'storageBackend must be pvc, because ceph and lvm are not supported yet',
+  },
+  {
+    rule: "self.networkBackend == 'ovn'",
+    message: 'networkBackend must be ovn, because ovs is not supported yet',
+  },
+  {
+    rule: "!has(self.networkPolicy) || has(self.networkPolicy.nodeCIDRs) || self.nova.virtType == 'fake'",
+    message:
+      'networkPolicy.nodeCIDRs must be set unless nova.virtType is fake, because compute nodes connect from their node IP addresses. Specify the node address ranges, such as ["10.0.0.0/24"]',
+  },
+  {
+    rule: "self.networkBackend != 'ovn' || has(self.ovnNetwork) || has(self.neutron.ovnRef)",
+    message:
+      'ovnNetwork or neutron.ovnRef must be set. Set ovnNetwork to {} to deploy OVN, or set neutron.ovnRef to the name of an existing OVNNetwork',
+  },
+  {
+    rule: '!has(self.ovnNetwork) || !has(self.neutron.ovnRef)',
+    message:
+      'ovnNetwork and neutron.ovnRef must not both be set, because Neutron uses only one OVN deployment. Remove one of them',
+  },
+];

@@ -1,0 +1,99 @@
+import { z } from 'zod';
+import type { Rule } from '../../engine/kind.ts';
+import { nodeRollout } from '../nodes/node-rollout.ts';
+import { siblingRules } from '../pods/pod-spec.ts';
+import {
+  deletionPolicy,
+  image,
+  networkPolicy,
+  placement,
+  release,
+  releaseRules,
+  spread,
+  storage,
+  storageRulesFor,
+  text,
+} from '../spec.ts';
+
+const members = (what: string) =>
+  z
+    .int()
+    .min(0)
+    .max(5)
+    .default(1)
+    .describe(
+      `Number of members of the OVN ${what} database. More than 1 requires enableRaftClustering. Set to 0 to stop the database and keep its data. Defaults to 1.`,
+    );
+
+/** The spec of an OVNNetwork. */
+export const ovnSpec = z.strictObject({
+  image,
+  release,
+  ...placement,
+  northboundDBReplicas: members('northbound'),
+  southboundDBReplicas: members('southbound'),
+  northdReplicas: z
+    .int()
+    .min(0)
+    .max(9)
+    .default(1)
+    .describe('Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 1.'),
+  dbStorage: storage,
+  enableRaftClustering: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Whether to run the OVN databases as Raft clusters. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.',
+    ),
+  spread,
+  nodeRollout,
+  openVSwitchUpdateStrategy: z
+    .enum(['RollingUpdate', 'OnDelete'])
+    .default('RollingUpdate')
+    .describe(
+      'Update strategy of the Open vSwitch Pods. A restart interrupts the network traffic of the instances on the node. With OnDelete, a Pod is updated only when you delete it. Defaults to RollingUpdate.',
+    ),
+  sharedWithCNI: z
+    .boolean()
+    .default(false)
+    .describe("Whether to share the OVN deployment of the cluster's CNI plugin. Not supported yet, and must be false."),
+  externalNorthboundDB: text(
+    255,
+    /^(tcp|ssl):[A-Za-z0-9.:-]+$/,
+    'externalNorthboundDB must have the form tcp:HOST:PORT or ssl:HOST:PORT, such as tcp:ovn.example.com:6641',
+  )
+    .optional()
+    .describe('Address of an externally managed OVN northbound database. Not supported yet, and must not be set.'),
+  networkPolicy,
+  deletionPolicy,
+});
+
+export const ovnRules: readonly Rule[] = [
+  ...releaseRules,
+  {
+    rule: 'self.enableRaftClustering || (self.northboundDBReplicas <= 1 && self.southboundDBReplicas <= 1)',
+    message: 'northboundDBReplicas and southboundDBReplicas must be 0 or 1 unless enableRaftClustering is true',
+  },
+  {
+    rule: ['self.northboundDBReplicas', 'self.southboundDBReplicas']
+      .map((each) => `(!has(${each}) || ${each} in [0, 1, 3, 5])`)
+      .join(' && '),
+    message:
+      'northboundDBReplicas and southboundDBReplicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance',
+  },
+  {
+    rule: 'self.enableRaftClustering || !oldSelf.enableRaftClustering',
+    message:
+      'enableRaftClustering must remain true, because clustered databases cannot be converted to standalone databases. To run one member, set northboundDBReplicas and southboundDBReplicas to 1',
+  },
+  {
+    rule: '!self.sharedWithCNI',
+    message: 'sharedWithCNI must be false, because sharing OVN with the CNI plugin is not supported yet',
+  },
+  {
+    rule: '!has(self.externalNorthboundDB)',
+    message: 'externalNorthboundDB must not be set, because external OVN databases are not supported yet',
+  },
+  ...siblingRules('ovn-nb-db-server'),
+  ...storageRulesFor('dbStorage'),
+];

@@ -1,0 +1,66 @@
+import { z } from 'zod';
+import { objectName, refusedUnless, text } from '../validation.ts';
+import { certificateOptions } from './certificate-options.ts';
+
+export const tlsModes = ['Optional', 'Preferred', 'Required'] as const;
+
+export const issuerRef = z
+  .strictObject({
+    name: objectName('an issuer', 253).describe('Name of the cert-manager issuer.'),
+    kind: text(
+      63,
+      /^[A-Z][A-Za-z0-9]*$/,
+      'kind must start with an uppercase letter and contain only letters and digits, such as Issuer or ClusterIssuer',
+    )
+      .default('Issuer')
+      .describe('Kind of the issuer, such as Issuer or ClusterIssuer. Defaults to Issuer.'),
+    group: objectName('an API group', 253)
+      .default('cert-manager.io')
+      .describe('API group of the issuer. Defaults to cert-manager.io.'),
+  })
+  .optional()
+  .describe('Reference to the cert-manager issuer that issues and renews the API certificates.');
+
+export const caSecretName = objectName('a Secret in this namespace')
+  .optional()
+  .describe(
+    'Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, the Secret only provides the CA certificate (`ca.crt`), for issuers that do not publish it.',
+  );
+
+const certificates = text(
+  32_768,
+  /^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$/,
+  'a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key',
+).optional();
+
+export const tls = z
+  .strictObject({
+    issuerRef,
+    caSecretName,
+    certificate: certificateOptions,
+    caBundle: certificates.describe(
+      'PEM-encoded CA certificates that this service and its clients trust. A new API certificate is used only if one of these CAs signed it. If omitted, the CA that signed the API certificate is trusted.',
+    ),
+    nextCABundle: certificates.describe(
+      'Additional PEM-encoded CA certificates that this service trusts during a CA rotation, before all other services trust them.',
+    ),
+    mode: z
+      .enum(tlsModes)
+      .default('Required')
+      .describe(
+        'TLS enforcement mode. Optional: the API serves HTTP and HTTPS, and other services use HTTP. Preferred: the API serves both, and other services use HTTPS. Required: the API serves only HTTPS. Defaults to Required.',
+      ),
+  })
+  .meta(
+    refusedUnless({
+      rule: 'has(self.issuerRef) || has(self.caSecretName)',
+      message: 'tls must specify a certificate issuer. Set issuerRef or caSecretName',
+    }),
+  )
+  .optional()
+  .describe('TLS configuration of the API. If omitted, the API serves plain HTTP.');
+
+/** What a resource with an API says of it. */
+export interface Secured {
+  readonly tls?: z.output<typeof tls>;
+}
