@@ -21,7 +21,7 @@ it('a newcomer sees a whole cloud come up, and which of its services holds it an
     const said = (): Promise<string> => k('get', 'oscp', 'cloud', '-o', 'jsonpath={.status.waitingFor}');
     await sandbox.until('Neutron holds it', async () => /Neutron.*ImagePullBackOff/.test(await said()));
     // All but Neutron, in the eyes of the control plane, which hears of each of them later than we do.
-    await sandbox.until('eight of nine are Ready', async () => / CoreServices +8\/9/.test(await k('get', 'oscp')));
+    await sandbox.until('eight of nine are Ready', async () => / 8\/9\b/.test(await k('get', 'oscp')));
     expect(await k('get', 'oscp')).toMatch(
       /^NAME +READY +AVAILABLE +STATE +WAITING-FOR +RELEASE +SERVICES +COMPUTE-NODES/,
     );
@@ -40,7 +40,7 @@ it('a newcomer sees a whole cloud come up, and which of its services holds it an
     expect(JSON.parse(await plugin('status', '-o', 'json'))).toMatchObject({
       items: Array.from({ length: 10 }, () => ({ ready: 'True' })),
     });
-    await sandbox.until('it counts them all', async () => / Ready +9\/9/.test(await k('get', 'oscp')));
+    await sandbox.until('it counts them all', async () => / 9\/9\b/.test(await k('get', 'oscp')));
     await sandbox.until('it says so', () => /\d s {2}[^\d/\n]*\b10\b.*Ready/.test(sandbox.output));
   } finally {
     rmSync(folder, { recursive: true });

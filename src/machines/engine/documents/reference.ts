@@ -74,9 +74,13 @@ function section(kind: Kind, sharedStatus: ReadonlySet<string>): string[] {
     '',
     `### ${name} status`,
     '',
-    'The status contains the [common status fields](#common-status-fields) and the following fields.',
-    '',
-    ...statusTable(status),
+    ...(status.length === 0
+      ? ['The status contains only the [common status fields](#common-status-fields).']
+      : [
+          'The status contains the [common status fields](#common-status-fields) and the following fields.',
+          '',
+          ...statusTable(status),
+        ]),
     '',
     `### ${name} states`,
     '',
