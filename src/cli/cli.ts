@@ -1,3 +1,4 @@
+import type { Writable } from 'node:stream';
 import type { KubeClient } from '../kube/client.ts';
 import type { Clock } from '../kube/ports.ts';
 import type { Kind } from '../machines/engine/kind.ts';
@@ -14,10 +15,13 @@ export interface Cli {
   /** Runs kubectl until it ends; resolves to its exit code. */
   readonly kubectl: (args: readonly string[]) => Promise<number>;
   /**
-   * Runs kubectl and copies its standard output to that of this process. Resolves to the exit code and the last kilobyte of the
+   * Runs kubectl and copies its standard output to `output`, or to that of this process. Resolves to the exit code and the last kilobyte of the
    * output. Rejects if the output cannot be written.
    */
-  readonly download: (args: readonly string[]) => Promise<{ code: number; tail: string }>;
+  readonly download: (
+    args: readonly string[],
+    output?: Writable & { readonly fd: number },
+  ) => Promise<{ code: number; tail: string }>;
   /** What kubectl prints, and what it complains of after that. */
   readonly answerOf: (args: readonly string[]) => Promise<string>;
   /** Whether a person says yes; false where nobody can be asked. */

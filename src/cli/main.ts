@@ -36,7 +36,7 @@ void run(process.argv.slice(2), {
       child.once('error', reject);
       child.once('exit', (code) => resolve(code ?? 0));
     }),
-  download: (args) => download('kubectl', args, process.stdout),
+  download: (args, output = process.stdout) => download('kubectl', args, output),
   answerOf: (args) =>
     new Promise((resolve) => {
       const options = { maxBuffer: 2 ** 28, timeout: 60_000 };

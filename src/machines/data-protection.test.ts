@@ -58,6 +58,14 @@ it('does not stop a single MariaDB server whose PVC is being deleted', async () 
   expect(runningMembers(cloud)).toEqual([0]);
 });
 
+it('reports a terminating PVC instead of the rollout that it blocks', async () => {
+  const cloud = await start([['MariaDB', 'mariadb', { release: '2025.1' }]]);
+  await deleteClaims(cloud, 0);
+  await patchSpec(cloud, 'MariaDB', { release: '2026.1' });
+  const stalled = conditionOf(cloud.cr('MariaDB', 'mariadb'), 'Stalled');
+  expect(stalled).toMatchObject({ status: 'True', reason: 'VolumeTerminating' });
+});
+
 describe('a restore of older Secrets', () => {
   /** Returns a function that writes the current data and annotations of the Secrets back. */
   function saveSecrets(cloud: TestCloud): () => Promise<void> {

@@ -1,9 +1,13 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { cliFor } from '../../../test/support/cli.ts';
 import { conditionOf, isReady, testCloud, type TestCloud } from '../../../test/support/cloud.ts';
 import { mentions } from '../../../test/support/messages.ts';
 import { Annotation } from '../../machines/engine/annotations.ts';
 import type { Cli } from '../cli.ts';
+import { download as runAndCopy } from '../download.ts';
 import { run } from '../run.ts';
 
 const complete = 'UNLOCK TABLES;\n\n-- Dump completed on 2026-01-01  0:00:00\n';
@@ -69,10 +73,24 @@ describe('kubectl openstack backup', () => {
     expect(noted()).toBeUndefined();
   });
 
+  it.each([
+    { dump: complete, code: 0, content: complete },
+    { dump: 'INSERT INTO', code: 1, content: 'previous backup' },
+  ])('replaces an existing file only with a complete dump (exit code $code)', async ({ dump, code, content }) => {
+    await cloud.clock.until(() => isReady(mariadb()), 600_000);
+    const folder = mkdtempSync(join(tmpdir(), 'backup-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const file = join(folder, 'cloud.sql');
+    writeFileSync(file, 'previous backup');
+    const download: Cli['download'] = (_, output) => runAndCopy('printf', ['%s', dump], output!);
+    expect(await say(['--file', file], { download })).toBe(code);
+    expect([readFileSync(file, 'utf8'), readdirSync(folder)]).toEqual([content, ['cloud.sql']]);
+  });
+
   it('does not write a dump to a terminal', async () => {
     await cloud.clock.until(() => isReady(mariadb()), 600_000);
     expect(await say([], { isTerminal: true })).toBe(3);
-    expect(err).toContain('kubectl openstack backup > cloud.sql');
+    expect(err).toContain('--file');
     expect([noted(), ran]).toEqual([undefined, []]);
   });
 });

@@ -1,9 +1,13 @@
-import { Argument } from 'commander';
+import { once } from 'node:events';
+import { createWriteStream } from 'node:fs';
+import { rename, rm } from 'node:fs/promises';
+import { Argument, Option } from 'commander';
 import { Builtin, refOf } from '../../kube/object.ts';
 import { plain } from '../../kube/plain.ts';
 import { Annotation, Label } from '../../machines/engine/annotations.ts';
 import { isReady } from '../../machines/parts/pods/pods.ts';
 import { Misuse } from '../../misuse.ts';
+import type { Cli } from '../cli.ts';
 import { pickBehind } from '../cloud.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { loadResources } from '../resources.ts';
@@ -11,11 +15,15 @@ import { loadResources } from '../resources.ts';
 /**
  * Creates a consistent dump without blocking writes. The dump omits database users, which the operator manages. It drops each
  * database before it restores it, so that tables that a later migration created do not remain.
+ *
+ * `mariadb --one-database` runs every statement that follows the selected database, up to the next USE. A USE therefore
+ * precedes each DROP DATABASE. Otherwise, restoring one database would drop others.
  */
 const dump = `own=--defaults-file=/etc/mariadb/local.cnf
 names=$(mariadb $own -BNe "SELECT schema_name FROM information_schema.schemata WHERE schema_name NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys')")
 [ -n "$names" ] || { echo 'The server has no databases to back up.' >&2; exit 1; }
-exec mariadb-dump $own --single-transaction --quick --routines --add-drop-database --databases $names`;
+mariadb-dump $own --single-transaction --quick --routines --add-drop-database --databases $names |
+  LC_ALL=C sed '/^..!40000 DROP DATABASE /i USE mysql;'`;
 
 /**
  * The last line of a complete dump. The exit code is not sufficient, because `kubectl exec` can truncate its output and still
@@ -23,21 +31,22 @@ exec mariadb-dump $own --single-transaction --quick --routines --add-drop-databa
  */
 const trailer = /\n-- Dump completed on [^\n]+\n$/;
 
-export const backupCommand: CommandDefinition = {
+export const backupCommand: CommandDefinition<{ file?: string }> = {
   name: 'backup',
   summary: 'Dump all databases as SQL',
   description:
-    'Write a consistent dump of all databases to standard output while the services keep running. The time of a ' +
+    'Write a consistent dump of all databases to a file or to standard output while the services keep running. The time of a ' +
     'complete dump is recorded in the BackedUp condition. The dump does not contain Secrets or images.\n\n' +
     'Requires permission to list and patch the custom resources, to list Pods and to run kubectl exec.',
   arguments: [new Argument('[resource...]', 'Control plane or MariaDB. Optional if the namespace has only one.')],
-  examples: { 'Back up the databases': 'backup -n openstack > cloud.sql' },
+  options: [new Option('-f, --file <path>', 'File to write. An existing file is replaced only by a complete dump.')],
+  examples: { 'Back up the databases': 'backup -n openstack --file cloud.sql' },
   run: backup,
 };
 
-async function backup(context: CommandContext): Promise<number> {
+async function backup(context: CommandContext, { file }: { file?: string }): Promise<number> {
   const { cli, client, kubectlFlags } = context;
-  if (cli.isTerminal) throw new Misuse('Redirect the output to a file: kubectl openstack backup > cloud.sql');
+  if (file === undefined && cli.isTerminal) throw new Misuse('Specify an output file, such as --file cloud.sql.');
   const { all } = await loadResources(context, 'file');
   const { cr, kind, summary } = pickBehind(context, all, 'MariaDB');
   const { namespace, name } = summary;
@@ -52,9 +61,12 @@ async function backup(context: CommandContext): Promise<number> {
   }
   const at = new Date(cli.clock.now()).toISOString();
   const exec = ['exec', '-n', namespace, pod.metadata.name, '-c', 'mariadb', '--', 'sh', '-ec', dump];
-  const problem = await cli.download([...kubectlFlags, ...exec]).then(findProblem, (error: Error) => error.message);
+  const args = [...kubectlFlags, ...exec];
+  const saved = file === undefined ? cli.download(args).then(findProblem) : saveToFile(cli, args, file);
+  const problem = await saved.catch((error: Error) => error.message);
   if (problem !== undefined) {
-    const message = `The backup is incomplete (${problem}). Delete the file and run the command again.`;
+    const result = file === undefined ? 'Discard the output' : `${file} is unchanged. Fix the cause`;
+    const message = `The backup failed (${problem}). ${result} and run the command again.`;
     throw new CommandError(message, ExitCode.incomplete);
   }
   await client.mergePatch(kind.type, refOf(cr), { metadata: { annotations: { [Annotation.backedUpAt]: at } } });
@@ -65,6 +77,21 @@ async function backup(context: CommandContext): Promise<number> {
     ),
   );
   return ExitCode.success;
+}
+
+/** Replaces `file` only if the dump is complete. Returns the problem otherwise. */
+async function saveToFile(cli: Cli, args: readonly string[], file: string): Promise<string | undefined> {
+  const partial = `${file}.${process.pid}.partial`;
+  const output = createWriteStream(partial, { mode: 0o600 });
+  try {
+    const [fd] = (await once(output, 'open')) as [number];
+    const problem = findProblem(await cli.download(args, Object.assign(output, { fd })));
+    if (problem === undefined) await rename(partial, file);
+    return problem;
+  } finally {
+    output.destroy();
+    await rm(partial, { force: true });
+  }
 }
 
 function findProblem({ code, tail }: { code: number; tail: string }): string | undefined {

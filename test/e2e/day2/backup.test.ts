@@ -3,7 +3,7 @@ import { startPlugin } from '../../support/plugin.ts';
 import { rootSql } from '../support/cloud.ts';
 import { useFixture } from '../support/fixture.ts';
 import { begin, grow, members, namespace } from '../support/galera.ts';
-import { cluster } from '../support/kubectl.ts';
+import { cluster, kubectl } from '../support/kubectl.ts';
 
 useFixture([namespace], () => begin());
 
@@ -29,6 +29,17 @@ async function expectRestoreToRevertMigration(pods: readonly string[]): Promise<
 
 it('a restore removes newer tables and keeps the grants of a single server', () =>
   expectRestoreToRevertMigration(['m-0']));
+
+it('a restore of one database does not drop the others', async () => {
+  const sql = (statements: string): Promise<string> => rootSql(namespace, 'm-0', statements);
+  const each = (statement: string): string => ['a', 'b', 'c'].map((name) => statement.replaceAll('$', name)).join(';');
+  await sql(each('CREATE DATABASE $; CREATE TABLE $.t (id INT PRIMARY KEY); INSERT INTO $.t VALUES (1)'));
+  const { said: dump } = await startPlugin(cluster().kubeconfig, 'backup', '-n', namespace).ended;
+  await sql(each('INSERT INTO $.t VALUES (2)'));
+  const client = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--one-database', 'b'];
+  await kubectl(['exec', '-i', '-n', namespace, 'm-0', '--', ...client], dump);
+  expect(await sql(each('SELECT COUNT(*) FROM $.t'))).toBe('2\n1\n2\n');
+});
 
 it('a restore removes newer tables from all Galera members', async () => {
   await grow();

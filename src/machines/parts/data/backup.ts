@@ -21,7 +21,7 @@ const clockSkewMs = 10 * 60_000;
 /** Returns the `BackedUp` condition. The client that creates a backup records its time in an annotation. */
 export function backedUp({ cr, now, namespace }: Scope<{ readonly backupMaxAgeHours: number }>): Told {
   const type = 'BackedUp';
-  const action = `Create a backup: kubectl openstack backup -n ${namespace} > cloud.sql`;
+  const action = `Create a backup: kubectl openstack backup -n ${namespace} --file cloud.sql`;
   const time = Date.parse(cr.metadata.annotations?.[Annotation.backedUpAt] ?? '');
   if (Number.isNaN(time)) {
     return { type, status: 'Unknown', reason: 'NoBackupRecorded', message: `No backup is recorded. ${action}` };

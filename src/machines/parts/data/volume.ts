@@ -199,7 +199,8 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, part: VolumePart<Spe
   }
   if (live.metadata.deletionTimestamp !== undefined) {
     const message = `${at} is being deleted, which cannot be undone. Its data will be lost when the Pod that uses it is deleted. Back up the data now`;
-    return { is: 'progressing', settled: recorded === live.metadata.uid, reason: 'VolumeTerminating', message, by };
+    const settled = recorded === live.metadata.uid;
+    return { is: 'progressing', settled, stalled: true, reason: 'VolumeTerminating', message, by };
   }
   const uid = live.metadata.uid ?? '';
   const asked = requestOf(live);
