@@ -5,31 +5,31 @@ const page = (text: string, link: string) => ({ text, link });
 /** Where the sources can be read, up to the path of a file: links that lead out of these pages go there. Without it they are text. */
 const source = process.env.SOURCE_URL;
 
+/** Resolves a link on the page `from` to a path from the repository root. */
+const resolve = (href: string, from: string): string => new URL(href, `file:///docs/${from}`).pathname;
+
 /** Pages are read in the repository, too, and link to what lies beside them there. */
-const leadsOut = (href: string | null): boolean => href !== null && /^(\.\.\/)+(?!.*\.svg$)/.test(href);
+const leadsOut = (href: string | null, from: string): boolean =>
+  href !== null && href.startsWith('../') && !href.endsWith('.svg') && !resolve(href, from).startsWith('/docs/');
 
 export default defineConfig({
   title: 'openstack-operator',
-  description: 'OpenStack on plain Kubernetes. Why is my cloud not ready? It tells you.',
+  description: 'A Kubernetes operator that deploys and manages OpenStack.',
   cleanUrls: true,
-  srcExclude: ['adr/README.md'],
   // A link that leads nowhere breaks the build.
   ignoreDeadLinks: false,
   markdown: {
     config: (md) => {
       md.core.ruler.push('leads-out', ({ tokens, env }) => {
+        const from = (env as { relativePath?: string }).relativePath ?? '';
         for (const { children } of tokens) {
           let isOut = false;
           for (const token of children ?? []) {
-            if (token.type === 'link_open') isOut = leadsOut(token.attrGet('href'));
+            if (token.type === 'link_open') isOut = leadsOut(token.attrGet('href'), from);
             if (!isOut || !token.type.startsWith('link_')) continue;
             const href = token.attrGet('href');
             if (source === undefined) Object.assign(token, { tag: 'span', attrs: [] });
-            else if (href !== null) {
-              const at = new URL(href, `file:///docs/${(env as { relativePath?: string }).relativePath ?? ''}`)
-                .pathname;
-              token.attrSet('href', `${source}${at}`);
-            }
+            else if (href !== null) token.attrSet('href', `${source}${resolve(href, from)}`);
           }
         }
       });
@@ -40,62 +40,134 @@ export default defineConfig({
     outline: [2, 3],
     sidebar: [
       {
-        text: 'Decide',
+        text: 'Overview',
+        collapsed: false,
         items: [
-          page('How it thinks', '/concepts'),
-          page('Compared with others', '/peers'),
-          page('Questions', '/faq'),
-          page('What is proven', '/proven'),
+          page('Project status and limitations', '/overview/status'),
+          page('Comparison with other projects', '/overview/comparison'),
+          page('FAQ', '/overview/faq'),
         ],
       },
       {
-        text: 'Begin',
+        text: 'Tutorials',
+        collapsed: false,
         items: [
-          page('Install', '/install'),
-          page('Your first cloud', '/first-cloud'),
-          page('Use your cloud', '/use-your-cloud'),
-          page('For one namespace', '/namespaces'),
-          page('From Git', '/gitops'),
-          page('Images, mirrors, who may what', '/images'),
-          page('The simulated cluster', '/sandbox'),
+          page('Try the operator without a cluster', '/tutorials/sandbox'),
+          page('Deploy your first control plane', '/tutorials/first-control-plane'),
+          page('Launch an instance', '/tutorials/launch-an-instance'),
+          page('Diagnose a failure', '/tutorials/diagnose-a-failure'),
         ],
       },
       {
-        text: 'Run',
+        text: 'Installation',
+        collapsed: false,
         items: [
-          page('Day to day', '/tasks'),
-          page('From outside', '/public-endpoints'),
-          page('TLS', '/tls'),
-          page('What services log in with', '/credentials'),
-          page('Who may reach whom', '/reach'),
-          page('High availability', '/availability'),
-          page('Another release', '/upgrade'),
-          page('Upgrade and recover OVN', '/ovn'),
-          page('Computes and networks on nodes', '/nodes'),
-          page('Pages and API', '/web'),
-          page('Monitoring', '/monitoring'),
-          page('Sizing', '/sizing'),
-          page('What the operator costs', '/cost'),
-          page('Backup', '/backup'),
-          page('What disturbances cost', '/life'),
+          page('Prerequisites and supported versions', '/installation/prerequisites'),
+          page('Install with Helm or Kustomize', '/installation/install'),
+          page('Upgrade or roll back the operator', '/installation/upgrade-operator'),
+          page('Namespace-scoped installation', '/installation/namespace-scoped'),
+          page('Air-gapped installation', '/installation/air-gapped'),
+          page('GitOps with Argo CD or Flux', '/installation/gitops'),
+          page('Uninstall', '/installation/uninstall'),
         ],
       },
       {
-        text: 'Mend and end',
-        items: [page('By reason', '/troubleshooting'), page('What goes and what stays', '/deletion')],
-      },
-      {
-        text: 'Look up',
-        items: [page('Kinds', '/kinds'), page('What images have to have', '/kolla'), page('Faults to try', '/faults')],
-      },
-      {
-        text: 'Work on it',
+        text: 'Configure',
         collapsed: true,
         items: [
-          page('Architecture', '/architecture'),
-          page('Run the tests', '/testing'),
-          page('Model tests', '/model-testing'),
-          page('Simulation', '/simulation'),
+          page('Expose the APIs', '/configure/expose-apis'),
+          page('Enable high availability', '/configure/high-availability'),
+          page('Set up compute and network nodes', '/configure/nodes'),
+          page('Provider networks and floating IPs', '/configure/provider-networks'),
+          page('Set resource requests and limits', '/configure/resources'),
+          page('Scale services', '/configure/scaling'),
+          page('Configure storage and Pod scheduling', '/configure/storage-and-scheduling'),
+          page('Override OpenStack configuration', '/configure/openstack-configuration'),
+          page('Use an external RabbitMQ', '/configure/external-rabbitmq'),
+        ],
+      },
+      {
+        text: 'Secure',
+        collapsed: true,
+        items: [
+          page('Configure TLS', '/secure/tls'),
+          page('Enable network policies', '/secure/network-policies'),
+          page('Use least-privilege credentials', '/secure/least-privilege'),
+          page('Restrict container images', '/secure/restrict-images'),
+          page('Rotate passwords and keys', '/secure/rotate-credentials'),
+        ],
+      },
+      {
+        text: 'Operate',
+        collapsed: true,
+        items: [
+          page('Upgrade or roll back OpenStack', '/operate/upgrade'),
+          page('Upgrade OVN', '/operate/ovn'),
+          page('Back up and restore', '/operate/backup'),
+          page('Restore etcd from a snapshot', '/operate/restore-etcd'),
+          page('Node maintenance', '/operate/node-maintenance'),
+          page('Monitoring and alerts', '/operate/monitoring'),
+          page('Use the web UI', '/operate/web-ui'),
+          page('Pause reconciliation', '/operate/pause'),
+          page('Adopt existing objects', '/operate/adopt'),
+        ],
+      },
+      {
+        text: 'Troubleshooting',
+        collapsed: true,
+        items: [
+          page('Troubleshoot a control plane', '/troubleshooting/'),
+          page('Recover a Galera, RabbitMQ or OVN cluster', '/troubleshooting/clusters'),
+          page('Condition reasons', '/troubleshooting/condition-reasons'),
+        ],
+      },
+      {
+        text: 'Concepts',
+        collapsed: true,
+        items: [
+          page('State machines and reconciliation', '/concepts/state-machines'),
+          page('Status and conditions', '/concepts/status'),
+          page('Failure modes', '/concepts/failure-modes'),
+          page('Deletion and data retention', '/concepts/deletion'),
+          page('Security model and RBAC', '/concepts/security'),
+        ],
+      },
+      {
+        text: 'Reference',
+        collapsed: true,
+        items: [
+          page('Custom resources (CRD API)', '/reference/crds'),
+          page('kubectl plugin (CLI)', '/reference/cli'),
+          page('Operator flags', '/reference/operator-flags'),
+          page('Helm values', '/reference/helm-values'),
+          page('Metrics', '/reference/metrics'),
+          page('Labels and annotations', '/reference/annotations'),
+          page('Ports', '/reference/ports'),
+          page('HTTP API', '/reference/http-api'),
+          page('Image requirements', '/reference/image-requirements'),
+          page('Sandbox (simulated cluster)', '/reference/sandbox'),
+          page('Fault injection', '/reference/faults'),
+          page('Glossary', '/reference/glossary'),
+        ],
+      },
+      {
+        text: 'Test results',
+        collapsed: true,
+        items: [
+          page('Test coverage', '/test-results/coverage'),
+          page('Disruption test results', '/test-results/disruptions'),
+          page('Performance', '/test-results/performance'),
+        ],
+      },
+      {
+        text: 'Contributing',
+        collapsed: true,
+        items: [
+          page('Architecture', '/contributing/architecture'),
+          page('Run the tests', '/contributing/testing'),
+          page('Model-based tests', '/contributing/model-testing'),
+          page('Simulation tests', '/contributing/simulation'),
+          page('Architecture decision records', '/adr/'),
         ],
       },
     ],

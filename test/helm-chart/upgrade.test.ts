@@ -38,7 +38,8 @@ function olderChart(): string {
 
 /** Returns the arguments of the upgrade command in the installation guide, for the local 0.2.0 archive. */
 function documentedUpgrade(): string[] {
-  const command = /^ *helm (upgrade .*)$/m.exec(readFileSync('docs/installation/install.md', 'utf8'))?.[1] ?? '';
+  const command =
+    /^ *helm (upgrade .*)$/m.exec(readFileSync('docs/installation/upgrade-operator.md', 'utf8'))?.[1] ?? '';
   return command.replace(/oci:\S+ --version \S+/, archive('0.2.0')).split(' ');
 }
 

@@ -7,7 +7,7 @@ import { kinds } from '../../src/machines/index.ts';
 import { conditionOf } from '../scenarios/bench.ts';
 import { cache } from '../support/tools.ts';
 
-const kubectlPath = process.env['KUBECTL'] ?? join(cache, 'bin', 'kubectl');
+export const kubectlPath = process.env['KUBECTL'] ?? join(cache, 'bin', 'kubectl');
 
 /** Stops a wait whose condition never becomes true. */
 const waitLimitMs = 200_000;

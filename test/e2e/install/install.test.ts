@@ -3,14 +3,15 @@ import type { KubeObject } from '../../../src/kube/object.ts';
 import { condition, makeNamespace, operatorNamespace, uninstall } from '../support/cloud.ts';
 import { dump } from '../support/dump.ts';
 import { get, kubectl, list, within } from '../support/kubectl.ts';
-import { linesOf, newReader, type Reader } from '../support/reader.ts';
+import { commandsUnder, helmInstallation, newReader, type Reader } from '../support/reader.ts';
 
 const namespace = 'installed';
-const install = linesOf('docs/installation/install.md');
+const install = helmInstallation();
+const uninstallPage = 'docs/installation/uninstall.md';
 let reader: Reader;
 let before: ReadonlySet<string>;
 
-/** docs/installation/install.md and the end of docs/concepts/deletion.md, as they stand. */
+/** Runs the commands of install.md, upgrade-operator.md and uninstall.md in docs/installation. */
 describe('a newcomer types the lines of the page', () => {
   beforeAll(async () => {
     await uninstall();
@@ -23,12 +24,14 @@ describe('a newcomer types the lines of the page', () => {
   });
 
   it('and has an operator without Helm', async () => {
-    await typeUnder('Without Helm');
+    await run(commandsUnder('docs/installation/install.md', 'Install with Kustomize'));
     await rolledOut();
   });
 
   it('has Helm take it over, by the image that he has made and pushed', async () => {
-    const said = await typeUnder('Installing the operator', (line) => `${line} --take-ownership --force-conflicts`);
+    const said = await run(
+      install.map((line) => (isInstall(line) ? `${line} --take-ownership --force-conflicts` : line)),
+    );
     await rolledOut();
     const [, image = ''] = /image (\S+@sha256:[0-9a-f]{64})/.exec(said) ?? [];
     const pods = await list(operatorNamespace, 'pods', '-l', 'app.kubernetes.io/name=openstack-operator');
@@ -47,16 +50,23 @@ describe('a newcomer types the lines of the page', () => {
   it('upgrades it, goes back and takes it away, and no cloud with it', async () => {
     const uid = async () => (await get(namespace, 'deployment', 'memcached'))?.metadata.uid;
     const had = await uid();
-    await typeUnder('Upgrade, way back, end');
+    await run(
+      commandsUnder(
+        'docs/installation/upgrade-operator.md',
+        'Upgrade with Helm',
+        'Verify the upgrade',
+        'Roll back the operator',
+      ),
+    );
+    await run(commandsUnder(uninstallPage, 'Remove only the operator'));
     expect(await get(operatorNamespace, 'deployment', 'openstack-operator')).toBeUndefined();
     expect(await uid()).toBe(had);
-    await reader.type(install.find(isInstall)?.text ?? '');
+    await reader.type(install.find(isInstall) ?? '');
     await rolledOut();
   });
 
   it('and ends all of it: what is left is what the page says', async () => {
-    for (const { text } of linesOf('docs/concepts/deletion.md').filter(({ under }) => under === 'Uninstalling'))
-      await reader.type(text);
+    await run(commandsUnder(uninstallPage, 'Remove all control planes and the operator'));
     const left = [...(await everything())].filter((each) => !before.has(each));
     const madeByKubernetes = ['ConfigMap kube-root-ca.crt', 'ServiceAccount default'];
     expect(left.toSorted()).toEqual(
@@ -78,16 +88,15 @@ describe('a newcomer types the lines of the page', () => {
   });
 });
 
-/** `installed`: what becomes of the line by which Helm installs. */
-async function typeUnder(heading: string, installed = (line: string): string => line): Promise<string> {
-  let said = '';
-  for (const line of install)
-    if (line.under === heading) said += await reader.type(isInstall(line) ? installed(line.text) : line.text);
-  return said;
+/** Runs the commands in order and returns their combined output. */
+async function run(commands: readonly string[]): Promise<string> {
+  let output = '';
+  for (const command of commands) output += await reader.type(command);
+  return output;
 }
 
-function isInstall({ text }: { readonly text: string }): boolean {
-  return text.startsWith('helm install openstack-operator oci:');
+function isInstall(command: string): boolean {
+  return command.startsWith('helm install openstack-operator oci:');
 }
 
 function rolledOut(): Promise<string> {

@@ -22,22 +22,47 @@ const programs = (): Readonly<Record<string, string>> => ({
   sudo: 'exec "$@"',
 });
 
-export interface Line {
+interface Line {
   /** The heading that it stands under. */
   readonly under: string;
   readonly text: string;
 }
 
-/** The lines that a page of the documents tells its reader to type, as they stand. */
+/** Returns the commands in the fenced `sh` blocks of a page. Continuation lines are joined, and comments are skipped. */
 export function linesOf(page: string): Line[] {
+  const commands: Line[] = [];
   let under = '';
-  return readFileSync(page, 'utf8')
-    .split('\n')
-    .flatMap((line) => {
-      under = /^#+ (.*)/.exec(line)?.[1] ?? under;
-      return /^ {4}\S/.test(line) ? [{ under, text: line.trim() }] : [];
-    });
+  let language: string | undefined;
+  for (const line of readFileSync(page, 'utf8')
+    .replaceAll(/\\\n\s*/g, '')
+    .split('\n')) {
+    const text = line.trim();
+    if (text.startsWith('```')) language = language === undefined ? text.slice(3) : undefined;
+    else if (language === undefined) under = /^#+ (.*)/.exec(line)?.[1] ?? under;
+    else if (language === 'sh' && text !== '' && !text.startsWith('#')) commands.push({ under, text });
+  }
+  return commands;
 }
+
+/** Returns the commands under the given headings, in that order. Throws if a heading has no commands. */
+export function commandsUnder(page: string, ...headings: readonly string[]): string[] {
+  const lines = linesOf(page);
+  return headings.flatMap((heading) => {
+    const commands = lines.filter(({ under }) => under === heading).map(({ text }) => text);
+    if (commands.length === 0) throw new Error(`${page} has no commands under the heading "${heading}"`);
+    return commands;
+  });
+}
+
+/** The commands that build the operator and install it with Helm, together with the kubectl plugin. */
+export const helmInstallation = (): string[] =>
+  commandsUnder(
+    'docs/installation/install.md',
+    'Build and push the image and chart',
+    'Install with Helm',
+    'Install the kubectl plugin',
+    'Verify the installation',
+  );
 
 /** Somebody new, with a copy of the repository, who types what the pages say. */
 export interface Reader {

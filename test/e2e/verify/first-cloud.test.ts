@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { uninstall } from '../support/cloud.ts';
 import { dump } from '../support/dump.ts';
 import { until } from '../support/kubectl.ts';
-import { linesOf, newReader, type Reader } from '../support/reader.ts';
+import { commandsUnder, helmInstallation, newReader, type Reader } from '../support/reader.ts';
 
 let reader: Reader;
 
@@ -12,22 +12,31 @@ beforeAll(async () => {
 });
 afterAll(() => reader?.leave());
 
-it('from nothing to a cloud that is verified, used, broken, mended and taken away, by the lines of three pages', async ({
+it('from nothing to a cloud that is verified, used, broken, mended and taken away, by the lines of four pages', async ({
   onTestFailed,
 }) => {
   onTestFailed(async () => console.log(await dump(['openstack'])), 120_000);
-  const install = linesOf('docs/installation/install.md').filter(({ under }) => under === 'Installing the operator');
-  const first = linesOf('docs/tutorials/first-control-plane.md');
-  const end = first.findIndex(({ under }) => under === 'Break it');
-  const use = linesOf('docs/tutorials/launch-an-instance.md');
+  const first = 'docs/tutorials/first-control-plane.md';
+  const commands = [
+    ...helmInstallation(),
+    ...commandsUnder(first, 'Create the control plane', 'Verify the control plane'),
+    ...commandsUnder(
+      'docs/tutorials/launch-an-instance.md',
+      'Set up the OpenStack client (clouds.yaml)',
+      'Create an instance',
+      'Clean up',
+    ),
+    ...commandsUnder('docs/tutorials/diagnose-a-failure.md', 'Diagnose an invalid image'),
+    ...commandsUnder(first, 'Clean up'),
+  ];
   const start = Date.now();
-  for (const { text } of [...install, ...first.slice(0, end), ...use, ...first.slice(end)]) {
+  for (const text of commands) {
     if (text.includes(' why ')) {
       // That something is wrong is what it is asked for; and first a Job runs, as the page says.
       await until(
         'why to name the image',
         60,
-        async () => (await reader.type(text, 1, 2)).includes('keystone:mistake'),
+        async () => (await reader.type(text, 1, 2)).includes('keystone:missing'),
         5_000,
       );
       continue;
