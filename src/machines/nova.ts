@@ -4,12 +4,11 @@ import type { Child, Files } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { tlsPort } from './engine/reached.ts';
 import { childName, type Scope } from './engine/scope.ts';
-import { nodesStatus } from './engine/status/nodes.ts';
 import { applicationCredential } from './parts/access/application-credential.ts';
 import { brokerUser, brokerUserRemoval } from './parts/access/broker-user.ts';
 import { granted, revoked, secretFor, type Credential } from './parts/access/credential.ts';
 import { consoleProxy, consoleSecrets, consoleService, vncPort } from './parts/openstack/consoles.ts';
-import { novaRules, novaSpec as spec } from './parts/openstack/nova-spec.ts';
+import { novaRules, novaSpec as spec, novaStatus } from './parts/openstack/nova-spec.ts';
 import { acceptedData, onDatabase, trustedIdentity } from './parts/data/database.ts';
 import { upgradeCheckScript } from './parts/openstack/cell-scripts.ts';
 import { databaseSecrets } from './parts/data/secret.ts';
@@ -19,7 +18,7 @@ import { countOf, counted, nodesStatusOf } from './parts/nodes/counted.ts';
 import { computesWithoutNetwork } from './parts/nodes/network-label.ts';
 import { hostJobs } from './parts/nodes/nova-hosts.ts';
 import { computeHosts, computeNode, computeNodes, hasEveryNode } from './parts/nodes/nova-node.ts';
-import { apiColumn, apiStatus, apiStatusOf, serviceUrl } from './parts/openstack/api.ts';
+import { apiColumn, apiStatusOf, serviceUrl } from './parts/openstack/api.ts';
 import { otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
 import { apiCertificate, certificateConditions } from './parts/tls/api-certificate.ts';
 import { portsOf } from './parts/tls/api-tls.ts';
@@ -149,16 +148,7 @@ export const nova = defineKind(
     plural: 'novas',
     about: 'Nova deploys the OpenStack Compute service, which schedules and runs instances on compute nodes.',
     spec,
-    status: z.object({
-      ...apiStatus,
-      cellUUID: z.string().max(36).optional().describe('UUID of the cell in the Nova API database.'),
-      computes: z
-        .string()
-        .max(16)
-        .optional()
-        .describe('Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
-      nodes: nodesStatus.optional(),
-    }),
+    status: novaStatus,
     columns: [{ name: 'Compute-Nodes', jsonPath: '.status.computes' }, apiColumn],
     rules: novaRules,
   },

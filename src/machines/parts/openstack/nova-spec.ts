@@ -1,8 +1,10 @@
 import { z } from 'zod';
 import type { Rule } from '../../engine/kind.ts';
+import { nodesStatus } from '../../engine/status/nodes.ts';
 import { nodeRollout } from '../nodes/node-rollout.ts';
 import { siblingRules } from '../pods/pod-spec.ts';
 import { databaseRules, ref, serviceFields, text } from '../spec.ts';
+import { apiStatus } from './api.ts';
 import { consoleEndpoint } from './consoles.ts';
 import { extraConfig } from './extra-config.ts';
 import { messagingFields } from './messaging.ts';
@@ -42,6 +44,18 @@ export const novaSpec = z.strictObject({
   nodeRollout,
   consoleEndpoint,
   extraConfig: extraConfig(['nova.conf']),
+});
+
+/** The status fields that are specific to Nova. */
+export const novaStatus = z.object({
+  ...apiStatus,
+  cellUUID: z.string().max(36).optional().describe('UUID of the cell in the Nova API database.'),
+  computes: z
+    .string()
+    .max(16)
+    .optional()
+    .describe('Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
+  nodes: nodesStatus.optional(),
 });
 
 export const novaRules: readonly Rule[] = [
