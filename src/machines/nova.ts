@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import type { z } from 'zod';
 import { answerForms } from './engine/answers.ts';
 import type { Child, Files } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
