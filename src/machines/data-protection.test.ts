@@ -102,3 +102,10 @@ describe('a restore of older Secrets', () => {
     expect(conditionOf(cloud.cr('Keystone', 'keystone'), 'Stalled')).toMatchObject({ reason: 'IncompatibleRelease' });
   });
 });
+
+it('keeps reporting VolumeTerminating for Glance while a release change waits for the volume', async () => {
+  const cloud = await start([...keystoneStack, ['Glance', 'glance', { storage: { size: '1Gi' } }]]);
+  await cloud.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'glance-images' });
+  await patchSpec(cloud, 'Glance', { release: '2026.2' });
+  expect(conditionOf(cloud.cr('Glance', 'glance'), 'Ready')?.reason).toBe('VolumeTerminating');
+});

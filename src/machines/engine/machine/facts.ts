@@ -78,7 +78,9 @@ export function fold(findings: readonly Finding[], need: StepFact | undefined): 
   // What only a person can mend is said before what may mend itself.
   if (need !== undefined && open.stalled !== true) return need;
   if (open.is === 'blocked') return { ...said(open), is: 'blocked', healthy: false };
-  return { ...said(open), is: open.is === 'absent' ? 'todo' : 'working', healthy: false };
+  // A terminating PVC blocks the rollout. The status must show it, because deleting the Pod would delete the data.
+  const cause = counted.find(({ reason }) => reason === 'VolumeTerminating') ?? open;
+  return { ...said(cause), is: open.is === 'absent' ? 'todo' : 'working', healthy: false };
 }
 
 /** The first of the gravest; of those, one that needs a person, or with which something went wrong. */
