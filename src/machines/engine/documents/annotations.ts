@@ -39,7 +39,7 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: 'A resource that reports `DataReplaced` or `VolumeReplaced`, or a MariaDB after a restore',
     value: '`<ID>=restored` or `<ID>=empty`',
     description:
-      'Confirms that a volume contains [restored data](../operate/backup.md), or that you accept an empty volume. Take the ID from the condition message or from `status.dataID`. On a MariaDB, the operator then reruns the setup Jobs. To confirm the same ID again, add a suffix, as in `=restored:2`.',
+      'Confirms that a volume contains [restored data](../operate/backup.md), or that you accept an empty volume. Take the ID from the condition message or from `status.dataID`. On a MariaDB, the operator then reruns the setup Jobs. To confirm the same ID again, add a suffix, as in `=restored:2`. A suffix that is an OpenStack release, as in `=restored:2025.1`, specifies the release of a MariaDB dump.',
   },
   discardClusterData: {
     on: 'MariaDB',
