@@ -129,7 +129,7 @@ const frontends = [
   }),
 ];
 
-const controlling = [...rpcServers, ...frontends.map((frontend) => upgradedAfter(rpcServers, frontend))].map(
+const controlling = [...rpcServers, ...frontends.map((each) => upgradedAfter(rpcServers, each))].map(
   withReleaseRecorded,
 );
 

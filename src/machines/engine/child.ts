@@ -1,6 +1,5 @@
 import type { KubeObject, ObjectRef, ResourceType } from '../../kube/object.ts';
 import type { CertificateRequest, KeyType } from './certificates.ts';
-import type { Told } from './kind.ts';
 import type { Lesson } from './ledger.ts';
 import type { Scope } from './scope.ts';
 import type { Text } from './text.ts';
@@ -109,7 +108,12 @@ export interface Finding {
   readonly learned?: Lesson;
   readonly notes?: readonly Note[];
   /** An additional condition of the resource. It does not affect Ready. */
-  readonly condition?: Told;
+  readonly condition?: {
+    readonly type: string;
+    readonly status: 'False';
+    readonly reason: string;
+    readonly message: string;
+  };
   /** Pods are missing or not ready, and nothing that was seen says why: Events may. */
   readonly unexplained?: Unexplained;
   /** Of a Job: what its run stands for, as text, and how often that has failed. */
