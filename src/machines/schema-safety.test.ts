@@ -114,6 +114,16 @@ describe('After accept-data', () => {
     await until(() => runs('2025.1'));
   });
 
+  it('only the first db-sync requires the restored database to contain tables', async () => {
+    await start();
+    expect(await syncAfterAccepting('restored')).toContain('"name":"IS_RESTORED"');
+    await until(() => runs('2025.1'));
+    await setRelease('2025.2');
+    await until(() => runs('2025.2'));
+    expect(specText(syncJob())).not.toContain('"name":"IS_RESTORED"');
+    expect(await syncAfterAccepting('empty')).not.toContain('"name":"IS_RESTORED"');
+  });
+
   it('an unsupported upgrade stays rejected until the release of the backup is specified', async () => {
     await start();
     await setRelease('2026.2');

@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
 import type { Kind } from '../../src/machines/engine/kind.ts';
+import type { Ledger } from '../../src/machines/engine/ledger.ts';
 import { venv } from '../../src/machines/parts/pods/program.ts';
 import { run } from './program.ts';
 import type { Server } from './server.ts';
@@ -36,8 +37,13 @@ export async function prepareSchemaJob(server: Server, kind: Kind, { release, bi
   server.write('database.sql', (await filesOf(given, place))['database.sql'] ?? '');
   expect(await run((await programOf(given, 'db-create', place)).command)).toMatchObject({ code: 0 });
 
-  return async (from?: string) => {
-    const job = await programOf(given, 'db-sync', place, from === undefined ? {} : { release: from });
+  return async (from?: string, checkpoint: Partial<Ledger> = {}) => {
+    const job = await programOf(
+      given,
+      'db-sync',
+      place,
+      from === undefined ? checkpoint : { ...checkpoint, release: from },
+    );
     const root = mkdtempSync(join(server.folder, 'root-'));
     for (const [path, text] of [...job.files(), ...job.directoryFiles()]) {
       const target = path.startsWith('/etc/') ? join(root, path) : path;
@@ -46,6 +52,6 @@ export async function prepareSchemaJob(server: Server, kind: Kind, { release, bi
     }
     // `keystone-status` opens its keys at the default path before it reads its configuration.
     const mountEtc = `mount -t overlay -o lowerdir=${root}/etc:/etc overlay /etc && exec "$@"`;
-    return run(['unshare', '--mount', 'sh', '-c', mountEtc, 'sh', ...job.command]);
+    return run(['unshare', '--mount', 'sh', '-c', mountEtc, 'sh', ...job.command], '', job.env);
   };
 }

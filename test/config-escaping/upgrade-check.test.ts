@@ -2,6 +2,7 @@ import { chmodSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { keystone } from '../../src/machines/keystone.ts';
+import { beforeRestoreEntry } from '../../src/machines/parts/data/releases.ts';
 import { prepareSchemaJob } from './schema-job.ts';
 import { Server } from './server.ts';
 
@@ -59,4 +60,14 @@ it.each([
 it('completes a migration that is running when the Pod is deleted', async () => {
   const terminate = 'for pid in (os.getppid(), os.getpid()): os.kill(pid, signal.SIGTERM)';
   expect(await upgrade('exit 0', terminate)).toEqual({ succeeded: true, migrated: true });
+});
+
+it('rejects an empty database after a restore and leaves it unchanged', async () => {
+  const checkpoint = { jobOutputs: { [beforeRestoreEntry]: '2026.1' } };
+  await upgrade('exit 0');
+  expect(await runJob('', checkpoint)).toMatchObject({ code: 0 });
+
+  const runOnEmpty = await prepareSchemaJob(server, keystone, { release: '2026.1', bin: path('') });
+  expect(await runOnEmpty('', checkpoint)).toMatchObject({ code: 1, stderr: expect.stringContaining('=empty') });
+  expect(await server.query('SHOW TABLES FROM r20261__keystone')).toEqual([]);
 });

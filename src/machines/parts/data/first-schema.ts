@@ -11,6 +11,7 @@ const password = '/etc/database/password';
  * One that is still marked has never been of use to anybody, and is emptied.
  */
 const program = `import json
+import os
 import signal
 import subprocess
 import sys
@@ -27,6 +28,12 @@ mark = "its first schema is not complete"
 tables = sqlalchemy.text("SELECT table_name, table_comment FROM information_schema.tables WHERE table_schema = :name")
 unfinished = []
 with engine.connect() as connection:
+    for name in names.split(","):
+        if "IS_RESTORED" in os.environ and not connection.execute(tables, {"name": name}).all():
+            sys.exit(
+                f"Database {name} is empty, although accept-data confirmed a restore. Import a backup that contains it, and "
+                "confirm again with a new suffix, such as =restored:2. To create the missing databases instead, use =empty."
+            )
     connection.exec_driver_sql("SET FOREIGN_KEY_CHECKS = 0")
     for name in names.split(","):
         found = {table: comment for table, comment in connection.execute(tables, {"name": name})}

@@ -28,7 +28,7 @@ export function refusedRelease<Spec extends Imaged>(scope: Scope<Spec>, image: s
   if (have === undefined || wanted === have) return undefined;
   if (wanted < have)
     return refuse(
-      `Release ${wanted} (image ${image}) is incompatible with the database schema of release ${have}. Set spec.release to ${have}, or restore a backup taken on ${wanted} into a new control plane`,
+      `Release ${wanted} (image ${image}) is incompatible with the database schema of release ${have}. Set spec.release to ${have}, or restore a backup taken on ${wanted} into a new control plane with the same name`,
     );
   const next = releasesAfter(have);
   if (next.includes(wanted)) return undefined;

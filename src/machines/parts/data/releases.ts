@@ -131,7 +131,7 @@ export function releaseOn({ release }: Ledger): string | undefined {
   return release === '' ? undefined : release;
 }
 
-/** The checkpoint entry with the release of the schema before the latest restore. */
+/** The checkpoint entry with the release of the schema before a restore. The next successful migration empties it. */
 export const beforeRestoreEntry = 'release-before-restore';
 
 /** Returns the release that the schema had before a restore, for as long as the release of the restored data is unknown. */

@@ -12,7 +12,15 @@ import { isLeaving, podsOf } from '../pods/pods.ts';
 import { databaseOf, onDatabase, trustedIdentity, type DatabaseSpec } from './database.ts';
 import { fromTheBeginning } from './first-schema.ts';
 import { refusedRelease } from './release.ts';
-import { reads, releaseBeforeRestore, releaseFor, releaseOn, takesAway, type Imaged } from './releases.ts';
+import {
+  beforeRestoreEntry,
+  reads,
+  releaseBeforeRestore,
+  releaseFor,
+  releaseOn,
+  takesAway,
+  type Imaged,
+} from './releases.ts';
 
 const id = 'db-sync';
 
@@ -58,10 +66,18 @@ export function schemaJob<Spec extends Imaged & DatabaseSpec>(part: Schema<Spec>
       const isFirst = !isUpgrade(scope);
       const phase = !isFirst && takesAway(scope.kind, releaseFor(scope)) ? 'expand' : undefined;
       const program = { name: id, image: part.image(scope), ...part.program(scope, phase) };
+      const env = isRestored(scope) ? { env: { ...program.env, IS_RESTORED: 'true' } } : {};
       const mayUpgrade = !isFirst || releaseBeforeRestore(scope.record) !== undefined;
-      return fromTheBeginning(databaseOf(scope, part.plain), program, mayUpgrade ? part.status(scope) : []);
+      return fromTheBeginning(
+        databaseOf(scope, part.plain),
+        { ...program, ...env },
+        mayUpgrade ? part.status(scope) : [],
+      );
     },
-    learn: (scope): Lesson => ({ release: releaseFor(scope), jobOutputs: { [id]: undefined } }),
+    learn: (scope): Lesson => ({
+      release: releaseFor(scope),
+      jobOutputs: { [id]: undefined, ...(isRestored(scope) ? { [beforeRestoreEntry]: '' } : {}) },
+    }),
   });
   return {
     ...child,
@@ -79,6 +95,11 @@ export function schemaJob<Spec extends Imaged & DatabaseSpec>(part: Schema<Spec>
 function withoutNote<Spec>({ record }: Scope<Spec>, found: Finding): Finding {
   if (found.is !== 'ready' || record.jobOutputs[id] === undefined) return found;
   return { ...found, learned: { ...found.learned, jobOutputs: { ...found.learned?.jobOutputs, [id]: undefined } } };
+}
+
+/** Returns true from the restore of a database that had a schema until the next successful migration. */
+function isRestored<Spec>({ record }: Scope<Spec>): boolean {
+  return (record.jobOutputs[beforeRestoreEntry] ?? '') !== '';
 }
 
 const contractID = 'db-contract';
