@@ -90,7 +90,7 @@ export function observe(kind: Kind, cr: Resource<unknown>, cluster: World): View
     deletion?.lesson ?? {},
     ...all.map((finding) => finding.learned ?? {}),
   );
-  const conditions = [
+  const conditions: readonly Told[] = [
     ...(kind.plan.conditions?.({ ...scope, record: learned }) ?? []),
     ...findings.flatMap(({ condition }) => condition ?? []),
     ...(pending ? [pending] : []),
