@@ -1,3 +1,5 @@
+// In Node 24, `toLegacyObject` leaves node:tls incomplete for the whole process unless that module is already loaded.
+import 'node:tls';
 import { execFileSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -58,12 +58,27 @@ it('does not stop a single MariaDB server whose PVC is being deleted', async () 
   expect(runningMembers(cloud)).toEqual([0]);
 });
 
-it('reports a terminating PVC instead of the rollout that it blocks', async () => {
-  const cloud = await start([['MariaDB', 'mariadb', { release: '2025.1' }]]);
-  await deleteClaims(cloud, 0);
-  await patchSpec(cloud, 'MariaDB', { release: '2026.1' });
-  const stalled = conditionOf(cloud.cr('MariaDB', 'mariadb'), 'Stalled');
-  expect(stalled).toMatchObject({ status: 'True', reason: 'VolumeTerminating' });
+it('reports VolumeLost if all PVCs of a stopped Galera cluster are deleted, and does not recreate them', async () => {
+  const cloud = await start([galera]);
+  await patchSpec(cloud, 'MariaDB', { replicas: 0 });
+  await deleteClaims(cloud, 0, 1);
+  expect(isReady(cloud.cr('MariaDB', 'mariadb'))).toBe(true);
+  await deleteClaims(cloud, 2);
+  expect(conditionOf(cloud.cr('MariaDB', 'mariadb'), 'Stalled')).toMatchObject({
+    status: 'True',
+    reason: 'VolumeLost',
+  });
+  expect(cloud.world.api.store.list(Builtin.PersistentVolumeClaim, namespace)).toEqual([]);
+});
+
+it('warns that writes may be lost if Galera loses volumes while no member is ready', async () => {
+  const cloud = await start([galera]);
+  await patchSpec(cloud, 'MariaDB', { replicas: 0 });
+  await deleteClaims(cloud, 0, 1);
+  await patchSpec(cloud, 'MariaDB', { replicas: 3 });
+  expect(cloud.world.api.store.list(Builtin.Event, namespace)).toContainEqual(
+    expect.objectContaining({ type: 'Warning', reason: 'DataMayBeOutdated' }),
+  );
 });
 
 describe('a restore of older Secrets', () => {

@@ -63,7 +63,7 @@ const brokerHost = String.raw`[^\s/?#@,:[\]]+:[^\s/?#@,[\]]*@[\w.-]+:\d+`;
  * `None`, and drops the brackets of an IPv6 address and the leading slashes of the virtual host.
  */
 const brokers = new RegExp(
-  String.raw`^rabbit://${brokerHost}(?:,${brokerHost})*(?://|/(?!/)[^\s?#]*)?(?:\?[^\s#]*)?$`,
+  String.raw`^rabbit://${brokerHost}(?:,${brokerHost})*(?://|/(?:[^\s?#/][^\s?#]*)?)?(?:\?[^\s#]*)?$`,
   'i',
 );
 

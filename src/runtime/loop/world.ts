@@ -117,9 +117,7 @@ export async function worldFor(
       pods.filter((pod) => Object.entries(labels).every(([name, value]) => pod.metadata.labels?.[name] === value)),
   };
   const sight = { prove: hands.digest, lookup, settings };
-  // A restored checkpoint would roll back the recorded release and volumes, so the status of the same resource replaces it.
-  const isRestored = (place.secret as SecretView | undefined)?.hasRestoredCheckpoint === true;
-  const durable = isRestored && storedLedger(cr)?.owner === cr.metadata.uid ? undefined : place.durable;
+  const durable = isSupersededByStatus(kind, cr, place) ? undefined : place.durable;
   return {
     durable: place.durable,
     lookup,
@@ -144,6 +142,16 @@ export async function worldFor(
       return type === undefined ? undefined : caches.get(type, { namespace, name: peer });
     },
   };
+}
+
+/**
+ * Returns true if the checkpoint Secret was restored over one that the status already tracks. The restored checkpoint would
+ * roll back the recorded release and volumes. A new resource has not tracked the Secret yet, so it needs that checkpoint.
+ */
+function isSupersededByStatus(kind: Kind, cr: KubeObject, { secret }: RecordPlace): boolean {
+  if ((secret as SecretView | undefined)?.hasRestoredCheckpoint !== true) return false;
+  const { owner, digests = {} } = storedLedger(cr) ?? {};
+  return owner === cr.metadata.uid && Object.keys(digests).some((key) => key.startsWith(`${kind.plan.recordOn}/`));
 }
 
 function podsOfDependents(caches: Caches, kinds: readonly Kind[], cr: Resource<unknown>): KubeObject[] {

@@ -71,10 +71,6 @@ export function fold(findings: readonly Finding[], need: StepFact | undefined): 
     };
   }
   if (open.is === 'failed' || open.is === 'lost') return { ...said(open), is: open.is, healthy: false };
-  // A terminating PVC blocks the rollout. Reporting only the rollout would invite the user to delete the Pod, and so the data.
-  const terminating = counted.find(({ reason }) => reason === 'VolumeTerminating');
-  if (open.is === 'progressing' && terminating !== undefined)
-    return { ...said(terminating), is: 'working', healthy: false };
   // What only a person can mend is said before what may mend itself.
   if (need !== undefined && open.stalled !== true) return need;
   if (open.is === 'blocked') return { ...said(open), is: 'blocked', healthy: false };

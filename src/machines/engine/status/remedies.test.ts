@@ -5,7 +5,7 @@ import { remedies } from './remedies.ts';
 
 /** Reasons with which a resource goes on by itself, or that are those of something else than a resource that waits. */
 const needNothing = new Set(
-  `Absent InvalidAnnotation PauseRequested Available BackupExpired BackupRecorded BackupTimeInvalid Bound CleanUpSkipped DataAccepted DataReadopted DeadlineExceeded CRDDeleted
+  `Absent InvalidAnnotation PauseRequested Available BackupExpired BackupRecorded BackupTimeInvalid Bound CleanUpSkipped DataAccepted DataMayBeOutdated DataReadopted DeadlineExceeded CRDDeleted
   DependencyNotAvailable Done Drifted Exists JobRunning JobTerminating KeyChanged NamespaceTerminating NoAddress JobResultMissing NoBackupRecorded
   NotNeeded NotReady NotRun OldRunActive Orphaned Superseded PodNotSeen PodsTerminating NotStalled Progressing Ready Recreating Rendered RollingOut
   SecretChanged SecretNotReady Serving Skipped Succeeded Terminating Unknown UnknownRotation Unobserved Valid Waiting`.split(

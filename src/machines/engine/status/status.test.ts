@@ -243,7 +243,7 @@ describe('history', () => {
     ];
     expect(passages(decisionTo('Ready', crossed), view, now).map((each) => each.why)).toEqual([
       'Job/keystone-db-create has succeeded',
-      mentioning('live'),
+      mentioning('active'),
       expect.stringMatching(/\S/),
     ]);
   });

@@ -1,5 +1,5 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { Child, Finding } from '../../engine/child.ts';
+import type { Child, Finding, Note } from '../../engine/child.ts';
 import type { Scope } from '../../engine/scope.ts';
 import type { Unknown } from '../applied.ts';
 import { currentSize, liveReplicas } from '../pods/members.ts';
@@ -32,8 +32,24 @@ export function copiesOf<Spec>(part: Copies<Spec>): Child<Spec> {
   return {
     ...volumes,
     members: (scope) =>
-      (volumes.members?.(scope) ?? []).map((one) => ({ ...one, look: (inner) => look(inner, part, one) })),
+      isLostWhileStopped(scope, part)
+        ? [{ ...volumes, id: `${part.id}-0`, look: (inner) => lostWhileStopped(inner, volumes) }]
+        : (volumes.members?.(scope) ?? []).map((one) => ({ ...one, look: (inner) => look(inner, part, one) })),
   };
+}
+
+/** A stopped cluster needs no PVC, so its PVCs are not checked individually. */
+function isLostWhileStopped<Spec>(scope: Scope<Spec>, part: Copies<Spec>): boolean {
+  const cluster = clusterIn(scope, part.set);
+  const isStopped = cluster.wanted === 0 && liveReplicas(cluster) === 0;
+  const isInUse = scope.cr.metadata.deletionTimestamp === undefined && scope.record.dataID !== undefined;
+  return part.madeAgain !== true && isStopped && isInUse && cluster.claims() === 0;
+}
+
+function lostWhileStopped<Spec>(scope: Scope<Spec>, volumes: Child<Spec>): Finding {
+  const message = `${scope.kind}/${scope.name} is stopped and all of its PVCs were deleted. Restore the volumes, or scale it up and restore a backup`;
+  const by = { kind: 'PersistentVolumeClaim', name: volumes.nameIn(scope) };
+  return { is: 'failed', settled: true, stalled: true, reason: 'VolumeLost', message, by };
 }
 
 /** Why a single server is not begun on the data of a cluster, which a resource of this name was; `by`: the field that says so. */
@@ -89,11 +105,22 @@ function look<Spec>(scope: Scope<Spec>, part: Copies<Spec>, one: Child<Spec>): F
   if (before === uid || judged.is === 'failed' || isAdopted) return judged;
   // It counts as one that has the data once its member answers: before that there is nothing on it, or half a copy.
   const { [one.id]: _1, ...volumes } = judged.learned?.volumes ?? {};
+  const notes = [
+    ...(judged.notes ?? []),
+    ...(isThere && before !== undefined ? staleCopyWarning(scope, part, at) : []),
+  ];
   // mutation-site: loss-of-all-volumes-ignored
-  if (!isThere || !hasAnswered(scope, part, one)) return { ...judged, learned: { ...judged.learned, volumes } };
+  if (!isThere || !hasAnswered(scope, part, one)) return { ...judged, notes, learned: { ...judged.learned, volumes } };
   if (before === undefined) return judged;
   const message = `${at} is a new volume (${uid}). Its cluster member copies the data from the other members`;
   return { ...judged, notes: [...(judged.notes ?? []), { type: 'Normal', reason: 'VolumeReplaced', message }] };
+}
+
+/** A ready member has every write. Without one, the lost volume may have held the only copy of the latest writes. */
+function staleCopyWarning<Spec>(scope: Scope<Spec>, part: Copies<Spec>, claim: string): Note[] {
+  if (part.madeAgain === true || podsOf(scope, part.component).some(isReady)) return [];
+  const message = `${claim} was replaced while no member was ready. The cluster restarts from the remaining volumes, which may lack recent writes. Check the data, and restore a backup if that is newer`;
+  return [{ type: 'Warning', reason: 'DataMayBeOutdated', message }];
 }
 
 function hasAnswered<Spec>(scope: Scope<Spec>, part: Copies<Spec>, one: Child<Spec>): boolean {

@@ -1,3 +1,5 @@
+// In Node 24, `toLegacyObject` leaves node:tls incomplete for the whole process unless that module is already loaded.
+import 'node:tls';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { afterEach, describe, expect, it } from 'vitest';
