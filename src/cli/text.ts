@@ -22,7 +22,7 @@ function messageTable(rows: readonly (readonly string[])[], isWide: boolean): st
   const isTooLong = (row: readonly string[]): boolean => (row.at(-1) ?? '').length > maxMessageLength;
   if (isWide || !rows.some(isTooLong)) return table(rows);
   const truncate = (row: readonly string[]): readonly string[] =>
-    isTooLong(row) ? row.with(-1, `${row.at(-1)?.slice(0, maxMessageLength - 1)}…`) : row;
+    isTooLong(row) ? [...row.slice(0, -1), `${row.at(-1)?.slice(0, maxMessageLength - 1)}…`] : row;
   return `${table(rows.map(truncate))}\nTo show the full messages, use -o wide.\n`;
 }
 

@@ -36,7 +36,7 @@ function privateKey(random: Random, type: KeyType): KeyObject {
     const key = Buffer.concat([Buffer.from('302e020100300506032b657004220420', 'hex'), random.bytes(32)]);
     return createPrivateKey({ key, format: 'der', type: 'pkcs8' });
   }
-  const bits = Number(/\d+$/.exec(type)?.[0]);
+  const bits = Number(/\d{3,4}$/.exec(type)?.[0]);
   if (type.startsWith('RSA')) return generateKeyPairSync('rsa', { modulusLength: bits }).privateKey;
   const size = bits / 8;
   const pair = createECDH(bits === 256 ? 'prime256v1' : 'secp384r1');
@@ -97,7 +97,7 @@ export async function issueCertificate(
       ...(dnsNames.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(dnsNames)]),
     ],
   };
-  const certificate = await x509.X509CertificateGenerator.create(parameters as Create[0], provider);
+  const certificate = await x509.X509CertificateGenerator.create(parameters as unknown as Create[0], provider);
   return `${certificate.toString('pem')}\n`;
 }
 

@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { conditionOf, isReady, keystoneStack, namespace, readyCloud } from '../../test/support/cloud.ts';
 import type { Manifest, TestCloud } from '../../test/support/cloud.ts';
 import { Builtin, refOf } from '../kube/object.ts';
+import { storedStatus } from './engine/status/stored.ts';
+import { kinds } from './index.ts';
 
 const galera: Manifest = ['MariaDB', 'mariadb', { galeraEnabled: true, replicas: 3, spread: 'Preferred' }];
 
@@ -123,4 +125,24 @@ it('keeps reporting VolumeTerminating for Glance while a release change waits fo
   await cloud.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'glance-images' });
   await patchSpec(cloud, 'Glance', { release: '2026.2' });
   expect(conditionOf(cloud.cr('Glance', 'glance'), 'Ready')?.reason).toBe('VolumeTerminating');
+});
+
+it('reconciles each resource of a highly available cloud whose status has an invalid signature', async () => {
+  const spread = { spread: 'Preferred' };
+  const spec = { availability: 'HA', tls: { enabled: true }, mariadb: spread, rabbitmq: spread, ovnNetwork: spread };
+  const cloud = await readyCloud([['OpenStackControlPlane', 'c', spec]]);
+  const signatures = () =>
+    kinds
+      .flatMap(({ type }) => cloud.world.api.store.list(type, namespace))
+      .map((cr) => storedStatus(cr)?.machine.signature);
+  for (const { type } of kinds) {
+    for (const cr of cloud.world.api.store.list(type, namespace)) {
+      const status = { ...storedStatus(cr), machine: { ...storedStatus(cr)?.machine, signature: 'invalid' } };
+      await cloud.admin.replace(type, { ...cr, status }, { subresource: 'status' });
+    }
+  }
+  expect(new Set(signatures())).toEqual(new Set(['invalid']));
+  await cloud.start();
+  await cloud.clock.advance(60_000);
+  expect(signatures()).not.toContain('invalid');
 });

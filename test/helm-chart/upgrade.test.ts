@@ -20,7 +20,7 @@ const deploymentField = (path: string): string =>
 const containerField = (path: string): string => deploymentField(`.spec.template.spec.containers[0].${path}`);
 
 function packageChart(source: string, version: keyof typeof digests): void {
-  execFileSync('scripts/package-chart.sh', [source, version, repository, digests[version], directory], {
+  execFileSync('bash', ['scripts/package-chart.sh', source, version, repository, digests[version], directory], {
     stdio: 'pipe',
   });
 }

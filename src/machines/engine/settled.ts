@@ -1,7 +1,7 @@
 import { isSameImage } from '../../kube/difference.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import { membersOf } from './child.ts';
-import type { Digest } from './digest.ts';
+import { digestIn, type Digest } from './digest.ts';
 import { imagesOf, isAllowed } from './images.ts';
 import type { Kind } from './kind.ts';
 import type { Ledger } from './ledger.ts';
@@ -32,7 +32,10 @@ export function settledIn(
   const settled = storedLedger(cr)?.completed ?? {};
   const entries = Object.entries(settled);
   if (entries.length === 0 || storedStatus(cr)?.machine.signature === settledProof(prove, cr, settled)) return settled;
-  const scope = { name: cr.metadata.name, namespace: cr.metadata.namespace, cr, lookup } as Scope<unknown>;
+  // The members of a child can depend on the spec, the live objects and the checkpoint, as those of a cluster do.
+  const { name, namespace = '' } = cr.metadata;
+  const [record, digest] = [storedLedger(cr), digestIn(prove, namespace)];
+  const scope = { kind: cr.kind, name, namespace, cr, lookup, settings, record, digest } as Scope<unknown>;
   const children = membersOf(kind.children, scope);
   const isBelieved = ([id, image]: readonly [string, string]): boolean => {
     const child = children.find((one) => one.id === id);

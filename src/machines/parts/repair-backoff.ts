@@ -36,12 +36,12 @@ interface Backoff {
  * separated by commas.
  */
 export function repairBackoff(
-  { now, digest }: Pick<Scope<unknown>, 'now' | 'digest'>,
+  { now }: Pick<Scope<unknown>, 'now'>,
   live: KubeObject,
   fields: readonly string[],
 ): Backoff {
   const counters = activeCounters(live.metadata.annotations?.[Annotation.restored] ?? '', now);
-  const ownKey = digest(JSON.stringify(fields.toSorted())).slice(-8);
+  const ownKey = hash(JSON.stringify(fields.toSorted()));
   const key = counters.length < MAX_COUNTERS || counters.some((one) => one.key === ownKey) ? ownKey : SHARED_KEY;
   const counter = counters.find((one) => one.key === key);
   const times = counter?.times ?? 0;
@@ -51,6 +51,13 @@ export function repairBackoff(
     next: counter === undefined ? now : endOfBackoff(counter),
     annotation: updated.map((one) => `${one.key} ${one.times} ${new Date(one.last).toISOString()}`).join(','),
   };
+}
+
+/** FNV-1a, as 8 hex digits. Field paths are not secret, so the counters do not depend on the operator's digest key. */
+function hash(text: string): string {
+  let value = 0x81_1c_9d_c5;
+  for (const character of text) value = Math.imul(value ^ (character.codePointAt(0) ?? 0), 0x01_00_01_93);
+  return (value >>> 0).toString(16).padStart(8, '0');
 }
 
 /** The back-off is 10 s, 1 min, 6 min, 36 min and so on, up to one day. */

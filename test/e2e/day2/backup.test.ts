@@ -7,6 +7,12 @@ import { cluster, kubectl } from '../support/kubectl.ts';
 
 useFixture([namespace], () => begin());
 
+/** Runs the client as docs/operate/backup.md does. */
+function runClient(input: string, ...args: string[]): Promise<string> {
+  const client = ['mariadb', '--defaults-file=/etc/mariadb/admin.cnf', ...args];
+  return kubectl(['exec', '-i', '-n', namespace, 'm-0', '--', ...client], input);
+}
+
 async function expectRestoreToRevertMigration(pods: readonly string[]): Promise<void> {
   const sql = (statements: string): Promise<string> => rootSql(namespace, 'm-0', statements);
   await sql(`CREATE OR REPLACE DATABASE service;
@@ -23,7 +29,7 @@ async function expectRestoreToRevertMigration(pods: readonly string[]): Promise<
   expect(code).toBe(0);
 
   await sql('CREATE TABLE service.newer (id INT PRIMARY KEY); DELETE FROM service.older WHERE id < 10');
-  await sql(dump);
+  expect(await runClient(`${dump}SELECT 'Restore complete';`, '--skip-column-names')).toBe('Restore complete\n');
   for (const pod of pods) expect(await describeData(pod)).toBe(before);
 }
 
@@ -36,8 +42,7 @@ it('a restore of one database does not drop the others', async () => {
   await sql(each('CREATE DATABASE $; CREATE TABLE $.t (id INT PRIMARY KEY); INSERT INTO $.t VALUES (1)'));
   const { said: dump } = await startPlugin(cluster().kubeconfig, 'backup', '-n', namespace).ended;
   await sql(each('INSERT INTO $.t VALUES (2)'));
-  const client = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--one-database', 'b'];
-  await kubectl(['exec', '-i', '-n', namespace, 'm-0', '--', ...client], dump);
+  await runClient(dump, '--one-database', 'b');
   expect(await sql(each('SELECT COUNT(*) FROM $.t'))).toBe('2\n1\n2\n');
 });
 
