@@ -30,6 +30,7 @@ it('sends a fixed set of requests to bring up a Keystone', () => {
     'create secrets/keystone-credential-keys',
     'create secrets/keystone-db-password',
     'create secrets/keystone-fernet-keys',
+    'delete poddisruptionbudgets/keystone-db-sync',
     'get keystones/keystone',
     'get keystones/keystone',
     'get secrets/keystone-db-password',
@@ -39,6 +40,7 @@ it('sends a fixed set of requests to bring up a Keystone', () => {
     'patch jobs/keystone-db-create',
     'patch jobs/keystone-db-sync',
     'patch keystones/keystone',
+    'patch poddisruptionbudgets/keystone-db-sync',
     'patch secrets/keystone-config',
     'patch services/keystone-api',
   ]);

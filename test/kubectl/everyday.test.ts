@@ -183,7 +183,7 @@ it('lists what a deleted resource has left, and takes it away when told', async 
 
 it('puts together what a bug report needs', async () => {
   const said = await plugin('support-bundle');
-  expect(said).toContain('$ kubectl openstack status -n openstack\n');
+  expect(said).toContain('$ kubectl openstack status -n openstack -o wide\n');
   expect(said).toMatch(/✓ Keystone\/keystone +Ready/);
   expect(said).toMatch(/\$ kubectl get events .*\n(.*\n)+.*keystone\/keystone/);
   expect(said).toMatch(/\$ kubectl logs -n openstack keystone-api-.*\n.*sandbox/);

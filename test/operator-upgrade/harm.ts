@@ -67,7 +67,9 @@ export function twiceIn(events: readonly StoreEvent[]): string[] {
     const { ownerReferences = [] } = object.metadata;
     const job = ownerReferences.find(({ kind }) => object.kind === 'Pod' && kind === 'Job');
     const name = job === undefined ? nameOf(object) : `Pod of Job/${job.name}`;
-    if (type === 'DELETED') return [`${name} was deleted`];
+    // The budget of a migration exists only while its Job runs. Creating it a second time is still reported.
+    const isMigrationBudget = object.kind === 'PodDisruptionBudget' && /-(db-sync|online-migrations)$/.test(name);
+    if (type === 'DELETED') return isMigrationBudget ? [] : [`${name} was deleted`];
     if (type === 'ADDED') return seen.size < seen.add(name).size ? [] : [`${name} was made again`];
     const isGenerated = object.kind === 'Secret' && ownerReferences.length === 0;
     return isGenerated && !isDeepStrictEqual(object['data'], previous?.['data']) ? [`${name} has other data`] : [];

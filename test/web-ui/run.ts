@@ -9,11 +9,19 @@ const browser = await openBrowser();
 const cloud = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 const statusOf = (cr: KubeObject | undefined) => (cr?.['status'] ?? {}) as { waitingFor?: string; progress?: string };
 
-async function shoot(name: string, path: string, colorScheme: 'light' | 'dark', height: number): Promise<void> {
+/** With `topSelector`, the picture starts at that element instead of the top of the page. */
+async function shoot(
+  name: string,
+  path: string,
+  colorScheme: 'light' | 'dark',
+  height: number,
+  topSelector?: string,
+): Promise<void> {
   const { page, context } = await pageOn(browser, { colorScheme, viewport: { width: 1280, height } });
   await page.goto(stage.url + path);
   await waitUntilLive(page);
-  await page.screenshot({ path: join(folder, `${name}.png`) });
+  const y = topSelector === undefined ? 0 : ((await page.locator(topSelector).boundingBox())?.y ?? 0);
+  await page.screenshot({ path: join(folder, `${name}.png`), fullPage: true, clip: { x: 0, y, width: 1280, height } });
   await context.close();
 }
 
@@ -34,6 +42,7 @@ try {
   );
   await shoot('overview', '/', 'light', 560);
   await shoot('resource', '/resources/Keystone/openstack/cloud-keystone', 'light', 800);
+  await shoot('diagram', '/resources/Keystone/openstack/cloud-keystone', 'light', 780, '.columns');
   await shoot('machine', '/statemachines/Keystone', 'dark', 900);
 } finally {
   await browser.close();
