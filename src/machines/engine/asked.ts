@@ -10,7 +10,7 @@ const forms: readonly (readonly [name: keyof typeof Annotation, form: RegExp, wr
   [
     'acceptData',
     /^[^=:]{1,64}=(restored|empty)(:\S{1,32})?$/,
-    '<uid>=restored or <uid>=empty, with the UID from the status message',
+    'ID=restored if the volume contains restored data, or to ID=empty to accept an empty volume. Replace ID with the ID shown in the DataReplaced or VolumeReplaced condition message, or in status.dataID',
   ],
   [
     'discardClusterData',

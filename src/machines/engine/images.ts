@@ -36,7 +36,7 @@ export function toleratedIn(kind: Kind, scope: Scope<unknown>): string | undefin
     const what = `${child.type.kind}/${child.nameIn(scope)} uses the image ${image}, which is ${notAllowed(scope.settings)}`;
     return child.isPrivileged === true
       ? `${what}. Its Pods keep running, but the operator does not update or recreate this privileged workload`
-      : `${what}. The image stays in use because it was already deployed. After you change the image, you cannot switch back to it`;
+      : `${what}. The operator keeps running this image only because the image was already deployed. If you deploy a different image, the operator rejects a rollback to this one unless you add it to --allowed-images`;
   }
   return undefined;
 }
