@@ -39,16 +39,17 @@ const flagGroups: Readonly<Record<string, readonly Option[]>> = {
       '--kubeconfig <file>',
       "Path of the kubeconfig file. Defaults to $KUBECONFIG, then the Pod's ServiceAccount, then ~/.kube/config.",
     ),
-    new Option('--namespace <name>', 'Manage resources only in this namespace. Defaults to all namespaces.').argParser(
-      parseNamespace,
-    ),
+    new Option(
+      '--namespace <name>',
+      'Manage custom resources only in this namespace. Defaults to all namespaces.',
+    ).argParser(parseNamespace),
     new Option(
       '--operator-namespace <name>',
-      "Namespace of the operator's leader Lease and digest key Secret. Defaults to the namespace of the operator's Pod, or to openstack-operator.",
+      "Namespace in which the operator stores its leader election Lease and the Secret with its signing key (digest key). Defaults to the namespace of the operator's Pod, or to openstack-operator when run outside a Pod.",
     ),
     new Option(
       '--workers <count>',
-      'Maximum number of concurrent reconciles. One namespace can use at most half of the workers.',
+      'Maximum number of concurrent reconciles. The custom resources of a single namespace can use at most half of this number.',
     )
       .argParser(integerFrom(1))
       .default(16),
@@ -62,14 +63,14 @@ const flagGroups: Readonly<Record<string, readonly Option[]>> = {
   OpenStack: [
     new Option(
       '--release <release>',
-      `OpenStack release for new resources that do not specify one. Defaults to ${standardRelease}. Existing resources keep their release.`,
+      `OpenStack release for new custom resources that do not specify a release. Defaults to ${standardRelease}. Existing custom resources keep their release.`,
     ).choices(Object.keys(releases)),
     new Option('--job-deadline <seconds>', 'Maximum run time of a Job. Does not apply to database migrations.')
       .argParser(integerFrom(1))
       .default(defaultSettings.jobDeadlineSeconds),
     new Option(
       '--allow-privileged',
-      'Allow the privileged Pods that compute and network nodes require. They run only in namespaces that enforce the Pod Security level privileged.',
+      'Allow the privileged Pods that compute and network nodes require. These Pods run only in namespaces that enforce the Pod Security level privileged.',
     ),
   ],
   'Container images': [
@@ -78,15 +79,15 @@ const flagGroups: Readonly<Record<string, readonly Option[]>> = {
     ),
     new Option(
       '--distro <name>',
-      'Base distribution of the default images. It follows the release in the image tag.',
+      'Linux distribution of the default images. The image tag consists of the OpenStack release followed by this value.',
     ).default(defaultSettings.distro),
     new Option(
       '--allowed-images <list>',
-      'Comma-separated images or image prefixes that resources may use in addition to those under --image-prefix. Each entry must include its registry.',
+      'Comma-separated images or image prefixes that custom resources may use in addition to the images under --image-prefix. Each entry must include its registry.',
     ).argParser(parseImageList),
     new Option(
       '--pull-secret <name>',
-      'Name of the image pull Secret for the managed Pods. The Secret must exist in the namespace of each control plane.',
+      'Name of the image pull Secret for the Pods that the operator creates. The Secret must exist in the namespace of each control plane.',
     ),
   ],
   'Metrics, web UI and logs': [
@@ -108,10 +109,10 @@ const flagGroups: Readonly<Record<string, readonly Option[]>> = {
     new Option('--log-level <level>', 'Minimum severity of the messages to log.')
       .choices(['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'])
       .default('info'),
-    new Option('--log-format <format>', 'Log format. Defaults to text on a terminal, and to json otherwise.').choices([
-      'text',
-      'json',
-    ]),
+    new Option(
+      '--log-format <format>',
+      'Log format. Defaults to text if the output is a terminal, and to json otherwise.',
+    ).choices(['text', 'json']),
   ],
   Sandbox: [
     new Option(
@@ -122,14 +123,14 @@ const flagGroups: Readonly<Record<string, readonly Option[]>> = {
       '--file <path>',
       'Apply this YAML file or directory instead of samples/. For a directory, apply the files that its kustomization.yaml lists, or all YAML files if it has none. Can be repeated.',
     ).argParser(collect),
-    new Option('--once', 'Exit when all resources are Ready.'),
+    new Option('--once', 'Exit the sandbox when all custom resources are Ready.'),
     new Option('--speed <factor>', 'Run the simulated nodes faster by this factor.')
       .argParser(integerFrom(1))
       .default(1),
     new Option('--nodes <count>', 'Number of simulated nodes.').argParser(integerFrom(1)).default(1),
     new Option(
       '--fault <name[:target]>',
-      'Inject this fault at startup. Can be repeated. Use --fault help to list the faults.',
+      'Inject this simulated fault when the sandbox starts. Can be repeated. Use --fault help to list the faults.',
     ).argParser(collect),
     new Option('--api-port <port>', 'Port of the simulated Kubernetes API server. 0 selects a free port.')
       .argParser(integerFrom(0))
@@ -180,14 +181,14 @@ function collect(value: string, previous: readonly string[] = []): string[] {
 }
 
 function parseBoolean(text: string): boolean {
-  if (text !== 'true' && text !== 'false') throw new InvalidArgumentError('It must be true or false.');
+  if (text !== 'true' && text !== 'false') throw new InvalidArgumentError('The value must be true or false.');
   return text === 'true';
 }
 
 function parseNamespace(text: string): string {
   if (/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/.test(text)) return text;
   throw new InvalidArgumentError(
-    'It must be the name of one namespace. To manage several namespaces, omit the flag or run one operator for each.',
+    'The value must be the name of one namespace. To manage several namespaces, omit the flag or run one operator for each.',
   );
 }
 
@@ -195,7 +196,7 @@ function integerFrom(minimum: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
     if (Number.isInteger(value) && value >= minimum) return value;
-    throw new InvalidArgumentError(`It must be an integer of at least ${minimum}.`);
+    throw new InvalidArgumentError(`The value must be an integer of at least ${minimum}.`);
   };
 }
 

@@ -121,7 +121,11 @@ export async function runInCluster(options: ClusterOptions): Promise<number> {
     namespace: ownNamespace,
     signal: stopped.signal,
     tell: (message) => log.warn(message),
-    onError: (error) => log.warn(saidOf(error), 'Failed to watch or restore the Secret that holds the digest key'),
+    onError: (error) =>
+      log.warn(
+        saidOf(error),
+        'Failed to watch or restore the Secret that holds the digest key, which the operator uses to sign its objects',
+      ),
   });
   metrics.watchQueue('operator', operator.queue);
   operator.caches.reflectors.forEach((reflector) => metrics.watchReflector(reflector));

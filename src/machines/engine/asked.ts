@@ -36,7 +36,7 @@ export function misread(kind: Pick<Kind, 'children' | 'type'>, { metadata }: Kub
   const rotation = unknownRotation(kind, annotations[Annotation.rotate]);
   if (rotation !== undefined) return [{ type: 'Warning', reason: 'UnknownRotation', message: rotation }];
   if (annotations[Annotation.retry] !== undefined && children.every(({ verb }) => verb !== 'run')) {
-    const message = `The annotation ${Annotation.retry} is ignored because ${type.kind} resources have no Jobs. Annotate the service resource whose Job failed`;
+    const message = `The annotation ${Annotation.retry} is ignored because ${type.kind} resources have no Jobs. Annotate the custom resource whose Job failed, such as a Keystone or Nova resource`;
     return [{ type: 'Warning', reason: 'InvalidAnnotation', message }];
   }
   return forms.flatMap(([name, form, write]): Note[] => {
@@ -54,10 +54,10 @@ function unknownRotation(kind: Pick<Kind, 'children' | 'type'>, asked: string | 
   if (known.includes(asked.split('=')[0] ?? '') && !isSeveral(asked)) return undefined;
   const what = isSeveral(asked)
     ? `'${asked}' requests more than one rotation`
-    : `'${asked}' does not name a credential of this resource`;
+    : `'${asked}' does not name a credential of this custom resource`;
   const can =
     known.length === 0
-      ? `${kind.type.kind} resources have no credentials to rotate. Annotate the resource that owns the password`
+      ? `${kind.type.kind} resources have no credentials to rotate. Annotate the custom resource that owns the password`
       : `Set it to one of ${known.map((name) => `${name}=<new value>`).join(', ')}`;
   return `The annotation ${Annotation.rotate} is ignored because ${what}. ${can}`;
 }

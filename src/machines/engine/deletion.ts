@@ -82,7 +82,7 @@ function migrationFact(kind: Kind, scope: Scope<unknown>): StepFact | undefined 
 }
 
 function unreferencedFact(scope: Scope<unknown>, referrer: Referrer | undefined): StepFact {
-  if (referrer === undefined) return fact('done', 'No other resource refers to this resource');
+  if (referrer === undefined) return fact('done', 'No other custom resource refers to the one being deleted');
   const { isTerminating, ...by } = referrer;
   const [self, other] = [`${scope.kind}/${scope.name}`, `${by.kind}/${by.name}`];
   const blocked = { is: 'blocked', healthy: false, reason: 'StillReferenced', by } as const;
@@ -101,7 +101,7 @@ function recreating(kind: Kind, scope: Scope<unknown>): Deletion {
   // In a foreground deletion, the garbage collector is already deleting the objects.
   const isForeground = cr.metadata.finalizers?.includes('foregroundDeletion') === true;
   const owned = isForeground ? [] : madeBy(kind, scope).filter(({ object }) => controllerOf(object) !== undefined);
-  const message = `${because} and keeps its data. To remove the resource permanently, change or delete the control plane`;
+  const message = `${because} and keeps its data. To remove this custom resource permanently, change or delete the control plane`;
   return {
     facts: leaving(owned.length === 0 ? fact('done', because) : fact('working', because), because),
     dues: { Stopped: owned.map(({ type, object }) => transferToParent(cr, type, object)) },
@@ -153,8 +153,8 @@ function undefining(kind: Kind, scope: Scope<unknown>, live: (child: Child<unkno
           by: { kind: first.object.kind, name: first.object.metadata.name },
         };
   const message =
-    `${because}, which deletes every ${scope.kind} resource. The workloads and data of this resource are kept. ` +
-    'To manage them again, reapply the CRD and then the resource';
+    `${because}, which deletes every ${scope.kind} resource. The workloads and data of this custom resource are kept. ` +
+    'To manage them again, reapply the CRD and then the custom resource';
   return {
     facts: leaving(stopped, because),
     dues: { Stopped: made.map((one) => released(one, because)) },
@@ -276,7 +276,7 @@ function removal({ type, object, policy }: Own): Due[] {
       // A resource that is deleted in the foreground loses the Jobs that clean up after it.
       propagation: isResource ? 'Background' : 'Foreground',
       why: isResource
-        ? 'deleted because its parent resource is being deleted'
+        ? 'deleted because its parent custom resource is being deleted'
         : 'deleted because its owner is being deleted with deletionPolicy Delete',
     },
   ];

@@ -292,6 +292,6 @@ function rewritten(kind: Kind, scope: Scope<unknown>): Lesson | undefined {
 
 function takenBack(cr: KubeObject, ledger: Ledger): readonly Note[] {
   if (ledger.owner === undefined || ledger.owner === cr.metadata.uid) return [];
-  const message = 'Re-adopted the retained data of a deleted resource with the same name';
+  const message = 'Re-adopted the retained data of a deleted custom resource with the same name';
   return [{ type: 'Normal', reason: 'DataReadopted', message }];
 }

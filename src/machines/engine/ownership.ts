@@ -150,7 +150,7 @@ export function conflictWith<Spec>(
   const message =
     living === undefined
       ? strangerMessage(live, wanted)
-      : `${by.kind}/${by.name} already exists and belongs to ${living}. Use a different name for this resource`;
+      : `${by.kind}/${by.name} already exists and belongs to ${living}. Use a different name for this custom resource`;
   return { is: 'failed', settled: false, stalled: true, reason: 'NameConflict', message, by };
 }
 
@@ -159,7 +159,7 @@ function tooLarge({ unreadBytes }: Partial<UnreadView>, by: { kind: string; name
   if (unreadBytes === undefined) return undefined;
   const message =
     `${by.kind}/${by.name} is too large for the operator to read (${Math.ceil(unreadBytes / 1024)} KiB). ` +
-    'Remove the content that was added to it, or delete the object so that the operator recreates it';
+    'Remove the content that another user or tool added to it, or delete the object so that the operator recreates it';
   return { is: 'failed', settled: true, stalled: true, reason: 'TooLarge', message, by };
 }
 
@@ -180,17 +180,17 @@ export function strangerMessage(live: KubeObject, wanted: KubeObject): string {
   const { name, uid = '' } = live.metadata;
   const at = `${kind}/${name}`;
   const owner = controllerOf(live);
-  const otherwise = 'delete or rename the object, or use a different name for this resource';
+  const otherwise = 'delete or rename the existing object, or use a different name for this custom resource';
   if (owner !== undefined)
-    return `${at} already exists and belongs to ${owner.kind}/${owner.name}. Use a different name for this resource, or delete the other owner first`;
+    return `${at} already exists and belongs to ${owner.kind}/${owner.name}. Use a different name for this custom resource, or delete ${owner.kind}/${owner.name} first`;
   const adopt =
-    `To adopt it, run kubectl openstack adopt, or annotate this resource with ${Annotation.adopt}: ${at}=${uid} ` +
+    `To adopt it, run kubectl openstack adopt, or annotate this custom resource with ${Annotation.adopt}: ${at}=${uid} ` +
     `and ${at} with ${Annotation.allowAdoptionBy}: ${wanted.metadata.annotations?.[Annotation.owner] ?? ''}`;
   const proof = live.metadata.annotations?.[Annotation.proof];
   if (proof === undefined || provesOther(live, wanted)) {
-    return `${at} already exists and has no valid ownership signature for this resource. ${adopt}. Otherwise, ${otherwise}`;
+    return `${at} already exists and has no valid ownership signature (the annotation that proves that the operator created it for this custom resource). ${adopt}. Otherwise, ${otherwise}`;
   }
-  return `${at} was signed with a different key: another operator created it, or this operator's digest key was lost. ${adopt}. Otherwise, ${otherwise}`;
+  return `${at} was signed with a different key than this operator uses to mark its objects. Either another operator created it, or this operator's digest key Secret was lost. ${adopt}. Otherwise, ${otherwise}`;
 }
 
 /** apiVersion, kind and metadata of a child, ready for its spec. */

@@ -222,5 +222,5 @@ function ownersOf({ metadata: { namespace, labels } }: KubeObject): string[] {
 }
 
 function unheardOf(type: ResourceType, { metadata: { namespace, name, resourceVersion } }: KubeObject): string {
-  return `${resourceName(type)} ${namespace}/${name} has resourceVersion ${resourceVersion}, but the watch passed that version without an event`;
+  return `${resourceName(type)} ${namespace}/${name} has resourceVersion ${resourceVersion}, but the operator's watch reached a later version without reporting that change`;
 }

@@ -59,8 +59,8 @@ function isOfAnother({ operator, recorder, onKeptOff }: ReconcileContext, cr: Ku
       ? `the operator in namespace ${other}`
       : 'an unknown operator (the annotation is not a valid namespace name)';
   const message =
-    `This resource is managed by ${manager}, so the operator in namespace ${operator} ignores it. To transfer it, stop ` +
-    `the other operator and annotate this resource with ${Annotation.operator}: ${operator}`;
+    `This custom resource is managed by ${manager}, so the operator in namespace ${operator} ignores it. To transfer it, stop ` +
+    `the other operator and annotate this custom resource with ${Annotation.operator}: ${operator}`;
   recorder.record(cr, { type: 'Warning', reason: 'OtherOperator', message }, 'Observe');
   onKeptOff(cr, message);
   return true;

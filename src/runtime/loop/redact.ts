@@ -81,7 +81,7 @@ export class Redactor {
       const change = changes.find(({ at }) => runs.every((run) => mayKnowValueBefore(at, run)));
       return change === undefined
         ? text
-        : `the log is omitted because it may contain a replaced value of Secret/${change.name}. Use kubectl logs to read it`;
+        : `the log is omitted because it may contain a previous value of Secret/${change.name}, which the operator cannot redact. Use kubectl logs to read it`;
     };
     return pods.map((pod) => (saidIn(pod).length === 0 ? pod : replaceMessages(pod, clean)));
   }
@@ -138,8 +138,10 @@ function mayKnowValueBefore(time: number, { image, podCreatedAt = '', startedAt 
   return image !== undefined && Date.parse(podCreatedAt) < time && !(Date.parse(startedAt) >= time + VOLUME_UPDATE_MS);
 }
 
-const silence = 'the log is omitted because the image is not in --allowed-images. Use kubectl logs to read it';
-const tooMuch = "the log is omitted because the Pod's Secrets are too large to redact. Use kubectl logs to read it";
+const silence =
+  'the log is omitted because the Pod runs an image that is not in --allowed-images. Use kubectl logs to read it';
+const tooMuch =
+  "the log is omitted because the Pod's Secrets are too large for the operator to redact their values from the log. Use kubectl logs to read it";
 
 /** What a status would say of each component: one of its Pods has the word. */
 function quotedOf(pods: readonly KubeObject[]): Words[] {

@@ -171,7 +171,7 @@ function isComponent({ children }: Kind, name: string): boolean {
 }
 
 function unproven(kind: Kind, cr: KubeObject): Note {
-  const message = `The checkpoint annotation on Secret/${childName(cr.metadata, kind.plan.recordOn ?? '')} is ignored because it has no valid signature from this operator`;
+  const message = `The checkpoint annotation on Secret/${childName(cr.metadata, kind.plan.recordOn ?? '')} is ignored because it has no valid signature from this operator. The annotation records completed Jobs, and the signature proves that the operator wrote it`;
   return { type: 'Warning', reason: 'RecordSignatureInvalid', message };
 }
 

@@ -89,7 +89,7 @@ function controllerMetrics(registers: Registers) {
     activeWorkers: gauge(
       registers,
       'controller_runtime_active_workers',
-      'Number of workers that are reconciling a resource.',
+      'Number of workers that are currently reconciling a custom resource.',
       [controller],
     ),
     maxConcurrentReconciles: gauge(

@@ -19,11 +19,11 @@ const resourceLabels = ['kind', 'namespace', 'name'];
 export const resourceMetrics = {
   openstack_operator_resources: { help: 'Number of custom resources in each state.', labelNames: ['kind', 'state'] },
   openstack_operator_resource_condition: {
-    help: 'Whether a condition of a resource is True (1) or not (0).',
+    help: 'Whether a status condition of a custom resource is True (1) or not (0).',
     labelNames: [...resourceLabels, 'condition'],
   },
   openstack_operator_resource_unavailable_seconds: {
-    help: 'Time since a previously Ready resource became unavailable, in seconds. The value is 0 while it is available.',
+    help: 'Time since a previously Ready custom resource became unavailable, in seconds. The value is 0 while it is available.',
     labelNames: resourceLabels,
   },
   openstack_operator_resource_job_failures: {
@@ -31,15 +31,15 @@ export const resourceMetrics = {
     labelNames: [...resourceLabels, 'job'],
   },
   openstack_operator_nodes: {
-    help: 'Number of nodes that are labeled for a resource, including unreachable nodes.',
+    help: 'Number of compute or network nodes assigned to a custom resource, including unreachable nodes.',
     labelNames: resourceLabels,
   },
   openstack_operator_nodes_ready: {
-    help: 'Number of nodes that are labeled for a resource and are reachable and ready.',
+    help: 'Number of compute or network nodes assigned to a custom resource that are reachable and ready.',
     labelNames: resourceLabels,
   },
   openstack_operator_node_unreachable: {
-    help: 'Reports each unreachable node of a resource. The value is always 1.',
+    help: 'One series for each unreachable compute or network node of a custom resource. The value is always 1.',
     labelNames: [...resourceLabels, 'node'],
   },
 } as const;

@@ -36,16 +36,16 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     description: `[Rotates a password, key or certificate](../secure/rotate-credentials.md). Some rotations wait until the affected resources are Ready. To skip the wait, end the value with \`${FORCE_SUFFIX}\`.`,
   },
   acceptData: {
-    on: 'A resource that reports `DataReplaced` or `VolumeReplaced`, or a MariaDB after a restore',
+    on: 'A custom resource that reports `DataReplaced` or `VolumeReplaced`, or a MariaDB resource after a restore',
     value: '`<ID>=restored` or `<ID>=empty`',
     description:
-      'Confirms that a volume contains [restored data](../operate/backup.md), or that you accept an empty volume. Take the ID from the condition message or from `status.dataID`. On a MariaDB, the operator then reruns the setup Jobs. To confirm the same ID again, add a suffix, as in `=restored:2`. A suffix that is an OpenStack release, as in `=restored:2025.1`, specifies the release of a MariaDB dump.',
+      'Confirms that a volume contains [restored data](../operate/backup.md), or that you accept an empty volume. Take the ID from the condition message or from `status.dataID`. If you annotate a MariaDB resource, the operator then reruns the setup Jobs. To confirm the same ID again, add a suffix, as in `=restored:2`. A suffix that is an OpenStack release, as in `=restored:2025.1`, specifies the release from which the restored database dump was taken.',
   },
   discardClusterData: {
     on: 'MariaDB',
     value: 'UUID of a previous Galera cluster',
     description:
-      "Allows members to overwrite their copies of that cluster's data. **The overwritten data is permanently lost.** See [Recover a cluster](../troubleshooting/clusters.md).",
+      'Allows MariaDB members that still hold data from the Galera cluster with this UUID to overwrite that data. **The overwritten data is permanently lost.** See [Recover a cluster](../troubleshooting/clusters.md).',
   },
   backedUpAt: {
     on: 'MariaDB',
@@ -57,7 +57,7 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: anyResource,
     value: '`<Kind>/<name>=<uid>`, comma-separated',
     description:
-      '[Adopts existing objects](../operate/adopt.md) that have no valid ownership signature. Each object also needs the `allow-adoption-by` annotation. `kubectl openstack adopt` sets both annotations.',
+      '[Adopts existing objects](../operate/adopt.md) that have no valid ownership signature (the annotation that proves that the operator created them). Each object also needs the `allow-adoption-by` annotation. `kubectl openstack adopt` sets both annotations.',
   },
   allowAdoptionBy: {
     on: 'The object to adopt',
@@ -68,24 +68,24 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: anyResource,
     value: 'Namespace of an operator',
     description:
-      'Identifies the operator that manages the resource. The operator sets it, and other operators ignore the resource. To transfer a resource, stop the current operator and change the value.',
+      'Identifies the operator installation that manages the custom resource. That operator sets the annotation, and other installations ignore the custom resource. To transfer the custom resource to another installation, stop the current operator and change the value.',
   },
   owner: { on: managedObjects, description: 'Kind and name of the custom resource that the object belongs to.' },
   proof: {
     on: managedObjects,
     description:
-      "Ownership signature. It is computed with the operator's digest key, so other clients cannot forge it.",
+      "Signature that proves that the operator created the object. It is computed with the operator's secret digest key, so other clients cannot forge it.",
   },
   applied: { on: managedObjects, description: 'Digest of the desired state that the operator last applied.' },
   exposure: {
     on: 'HTTPRoutes, Ingresses and public Services',
     description:
-      'Identifies the settings that the object was created for. If they change, the operator replaces the object.',
+      'Identifies the public endpoint settings with which the object was created. If those settings change, the operator replaces the object.',
   },
   restored: {
     on: managedObjects,
     description:
-      'Recent drift repairs. The operator uses them to back off when another client keeps changing the object.',
+      'Records when the operator recently reverted outside changes to the object. The operator uses this record to back off when another client keeps changing the object.',
   },
   askedAgain: {
     on: 'Objects that create Pods',
@@ -101,8 +101,9 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     description: 'Identifies the `rotate` request that triggered the last rotation.',
   },
   record: {
-    on: 'One generated Secret of a resource',
-    description: 'State that must survive the loss of the status, such as the list of completed Jobs.',
+    on: 'One generated Secret of each custom resource',
+    description:
+      'Copy of the reconciliation progress, such as the list of completed Jobs. The operator reads this copy if the status of the custom resource is lost.',
   },
   config: {
     on: 'Workloads and Pod templates',
@@ -114,7 +115,7 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
 const labels: Readonly<Record<keyof typeof Label, Entry>> = {
   name: { on: managedObjects, description: 'Kind of the owning custom resource, in lowercase, such as `keystone`.' },
   instance: { on: managedObjects, description: 'Name of the owning custom resource.' },
-  component: { on: managedObjects, description: 'Component of the resource, such as `api`.' },
+  component: { on: managedObjects, description: 'Component of the service that the object belongs to, such as `api`.' },
   managedBy: { on: managedObjects, description: `Always \`${MANAGED_BY}\`.` },
   migration: { on: 'Pods of migration Jobs', description: 'Internal. Marks a Pod that migrates a database.' },
   notBackedUp: {

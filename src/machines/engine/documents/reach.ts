@@ -13,10 +13,10 @@ export function reachFor(kinds: readonly Kind[]): string {
     `| Kind | Port | Allowed clients |\n| --- | --- | --- |\n${rows}`,
     [
       '- **Any client**: the port is open to all sources.',
-      '- **A kind**, such as Nova: the Pods of resources of that kind can connect.',
+      '- **A kind**, such as Nova: the Pods that belong to a custom resource of that kind can connect.',
       '- **Nodes**: the addresses in `spec.networkPolicy.nodeCIDRs` can connect. Pods on compute and network nodes use the host network, so a policy can match them only by address.',
     ].join('\n'),
-    'The Pods of one resource can connect to each other on any port. The policies do not restrict outgoing traffic.',
+    'Pods that belong to the same custom resource can connect to each other on any port. The policies do not restrict outgoing traffic.',
   ].join('\n\n');
   return `${text}\n`;
 }

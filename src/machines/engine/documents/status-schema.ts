@@ -37,15 +37,15 @@ const condition = {
 };
 
 const cause = object({
-  kind: text(NAME, 'Kind of the object that prevents this resource from being Ready.'),
-  name: text(NAME, 'Name of the object that prevents this resource from being Ready.'),
+  kind: text(NAME, 'Kind of the Kubernetes object that prevents this custom resource from being Ready.'),
+  name: text(NAME, 'Name of the Kubernetes object that prevents this custom resource from being Ready.'),
   reason: text(NAME, 'Machine-readable reason why this resource is not Ready, such as JobFailed.'),
-  since: text(64, 'Time since which this cause has blocked the resource, in RFC 3339 format.'),
+  since: text(64, 'Time at which the reported problem began to block this custom resource, in RFC 3339 format.'),
   needs: {
     type: 'string',
     enum: [...needs],
     description:
-      'Requirement for reconciliation to continue. Wait: an operation is in progress. Dependency: another resource must change first. Retry: an operation failed and is retried automatically. UserAction: an administrator must intervene.',
+      'Indicates what must happen before reconciliation can continue. Wait: an operation is in progress. Dependency: another custom resource must change first. Retry: an operation failed and is retried automatically. UserAction: an administrator must intervene.',
   },
 });
 
@@ -57,7 +57,7 @@ const outage = object({
   reason: text(NAME, 'Machine-readable reason for the outage, in CamelCase.'),
   message: text(MESSAGE, 'Human-readable explanation of the outage.'),
   count: integer(
-    'Number of occurrences. Outages of the same object that recur within 10 minutes are merged into one entry.',
+    'Number of outages that this entry represents. Outages that the same object causes again within 10 minutes are merged into one entry.',
   ),
   remainedAvailable: {
     type: 'boolean',
@@ -71,9 +71,15 @@ const attempt = object({
 });
 
 const checkpoint = object({
-  owner: internal(string(NAME), 'UID of the resource that last wrote this checkpoint.'),
-  dataID: internal(string(NAME), 'Identifier of the data that this resource uses. Used to detect a replaced volume.'),
-  release: internal(string(NAME), 'OpenStack release that is recorded for this resource.'),
+  owner: internal(
+    string(NAME),
+    'UID of the custom resource for which this checkpoint (the record of completed work) was last written.',
+  ),
+  dataID: internal(
+    string(NAME),
+    'Identifier of the stored data that this custom resource uses. Used to detect a replaced volume.',
+  ),
+  release: internal(string(NAME), 'OpenStack release that the operator has recorded for this custom resource.'),
   jobs: internal(
     map(map(string(JOB_INPUT))),
     'Inputs with which each Job last succeeded. A Job reruns when its inputs change.',
@@ -117,7 +123,7 @@ const machine = object({
   ),
   signature: internal(
     string(NAME),
-    'Signature that verifies that the operator wrote the image names in the checkpoint.',
+    'Cryptographic signature that proves that the operator, and not another client, wrote the image names in the checkpoint (the record of completed work).',
   ),
   history: internal(
     { type: 'array', maxItems: 20, items: transition },
@@ -157,19 +163,19 @@ export function statusSchema(kindFields: Properties): Schema {
       cause: {
         ...cause,
         description:
-          'Object and reason that prevent the resource from being Ready. This is the machine-readable form of waitingFor.',
+          'Identifies the Kubernetes object that prevents this custom resource from being Ready, and the reason. This is the machine-readable form of status.waitingFor.',
       },
       outages: {
         type: 'array',
         maxItems: 20,
         description:
-          'Recent periods in which the resource was not Ready after it had been Ready, oldest first. An entry without endTime is ongoing.',
+          'Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. An entry without endTime is ongoing.',
         items: outage,
       },
       ...kindFields,
       machine: internal(
         machine,
-        'Persisted state of the state machine. If it is removed, the operator reconstructs it.',
+        'Persisted state of the state machine. If this field is removed, the operator reconstructs it.',
       ),
     },
   };

@@ -67,7 +67,7 @@ export function fold(findings: readonly Finding[], need: StepFact | undefined): 
       is: 'done',
       healthy: true,
       reason: 'Done',
-      message: messages.join('; ') || 'The spec requires no objects for this step',
+      message: messages.join('; ') || 'This step has nothing to create for the current spec',
     };
   }
   if (open.is === 'failed' || open.is === 'lost') return { ...said(open), is: open.is, healthy: false };

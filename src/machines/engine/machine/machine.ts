@@ -117,14 +117,15 @@ function leaving(from: string): object[] {
 function deleting(): object {
   const names = ['Requested', ...deletionSteps];
   const about: Record<string, string> = {
-    Requested: 'Deletion was requested. The operator waits until no other resource references this one.',
-    Unreferenced: 'No other resource references this one. The operator is stopping the workloads.',
+    Requested:
+      'Deletion was requested. The operator waits until no other custom resource refers to the one being deleted.',
+    Unreferenced: 'No other custom resource refers to the one being deleted. The operator is stopping its workloads.',
     Stopped: 'The workloads have stopped. The operator is running the cleanup Jobs, if there are any.',
     CleanedUp: 'Cleanup is complete. The operator is deleting or retaining the data according to the deletion policy.',
     Removed: 'All deletion steps are complete. The operator is removing the finalizer.',
   };
   return {
-    description: 'The resource is being deleted. The nested states show the progress.',
+    description: 'The custom resource is being deleted. Each nested state is one step of the deletion.',
     initial: 'Requested',
     always: [arrow('Deleting', 'Pending', [{ name: 'not', is: 'deleting' }])],
     states: Object.fromEntries(

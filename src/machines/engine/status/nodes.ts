@@ -6,14 +6,16 @@ export const MAX_LISTED_NODES = 64;
 /** The field `status.nodes` of each kind that runs Pods on labeled nodes. The metrics are derived from it. */
 export const nodesStatus = z
   .object({
-    ready: z.int().describe('Number of labeled nodes that are reachable and ready.'),
-    total: z.int().describe('Total number of labeled nodes, including unreachable nodes.'),
+    ready: z.int().describe('Number of compute or network nodes of this custom resource that are reachable and ready.'),
+    total: z
+      .int()
+      .describe('Total number of compute or network nodes of this custom resource, including unreachable nodes.'),
     unreachable: z
       .array(z.string().max(253))
       .max(MAX_LISTED_NODES)
       .optional()
-      .describe(`Names of the unreachable nodes. Lists at most ${MAX_LISTED_NODES}.`),
+      .describe(`Names of the unreachable nodes. The list contains at most ${MAX_LISTED_NODES} names.`),
   })
-  .describe('Readiness of the compute or network nodes that are labeled for this resource.');
+  .describe('Readiness of the compute or network nodes that a node label assigns to this custom resource.');
 
 export type NodesStatus = z.output<typeof nodesStatus>;

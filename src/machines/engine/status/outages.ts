@@ -115,7 +115,7 @@ function withUnseen(known: readonly Outage[], { serving, servedSince, now }: Mom
   if (from !== undefined && since - from < briefMs) return known;
   const last = known.at(-1);
   if (last?.endTime !== undefined && Date.parse(last.endTime) >= since) return known;
-  const message = `${by.kind}/${by.name} became unavailable and recovered without the operator observing the outage`;
+  const message = `${by.kind}/${by.name} was unavailable for a time, but had already recovered when the operator detected the outage`;
   const unseen: Outage = { endTime: timeOf(since), ...by, reason: 'Unobserved', message };
   return [...known, from === undefined ? unseen : { startTime: timeOf(from), ...unseen }].slice(-most);
 }

@@ -4,7 +4,7 @@ import { describe, edit, explained, issuers, logs, retry, type Remedy } from './
 const renewal: Remedy = {
   isForPeople: true,
   about:
-    'A certificate has expired or its renewal is overdue. If the message names a Pod, resume or repair the resource of that Pod so that the CA rotation can continue. Otherwise, check why the issuer does not renew the certificate, or store a new CA in its Secret.',
+    'A certificate has expired or its renewal is overdue. If the message names a Pod, resume or repair the custom resource that owns the Pod, so that the CA rotation can continue. Otherwise, check why the issuer does not renew the certificate, or store a new CA in the Secret of the issuer.',
   commands: [issuers, edit],
   more: 'secure/tls.md',
 };
@@ -33,27 +33,27 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   NodeUnreachable: {
     isForPeople: true,
     about:
-      'A node is unreachable. Rollouts skip it, and it is updated when it returns. If it stays down, evacuate its instances. To remove it permanently, delete the Node.',
+      'A node is unreachable. Rollouts skip the node, and its Pods are updated when it returns. If the node stays down, evacuate its instances. To remove the node permanently, delete the Node object.',
     commands: ['kubectl get nodes'],
     more: 'operate/node-maintenance.md',
   },
   NetworkLabelMissing: {
     isForPeople: true,
     about:
-      'A compute node does not run the OVN agents, so its instances cannot get a port. Add the network label that the message names.',
+      'A compute node does not run the OVN agents, so its instances cannot get a network port. Label the node with the network label that the condition message shows.',
     commands: ['kubectl get nodes -L openstack.k8s.io/compute,openstack.k8s.io/network'],
     more: 'configure/nodes.md',
   },
   RolloutBlocked: {
     about:
-      'A requested rotation has not started, because some Pods could not receive the new credential. It starts automatically when the resources that use the credential are Ready. To start it regardless, repeat the rotate command with --force.',
+      'A requested credential rotation has not started, because some Pods cannot be updated with the new credential. The rotation starts automatically when the custom resources that use the credential are Ready. To start the rotation now, repeat the rotate command with --force.',
     commands: ['kubectl openstack why -n $NS'],
     more: 'secure/rotate-credentials.md',
   },
   TooManyUnreachableNodes: {
     isForPeople: true,
     about:
-      'More than half of the nodes are unreachable, so the rollout has stopped. Check whether the change caused this. Restore or delete the nodes, or raise nodeRollout.maxUnavailable above their number.',
+      'More than half of the nodes are unreachable, so the rollout has stopped. Check whether the rollout itself made them unreachable. Restore or delete those nodes, or set nodeRollout.maxUnavailable higher than the number of unreachable nodes.',
     commands: ['kubectl get nodes', edit],
     more: 'operate/node-maintenance.md',
   },
@@ -96,7 +96,8 @@ export const remedies: Readonly<Record<string, Remedy>> = {
     more: 'configure/expose-apis.md',
   },
   BackendUnavailable: {
-    about: 'The public endpoint cannot reach its API. This is expected while the API starts or changes its TLS mode.',
+    about:
+      'The public endpoint cannot forward requests to the OpenStack API. This is expected while the API Pods start, or while TLS is being enabled or disabled.',
     commands: [describe],
     more: 'configure/expose-apis.md',
   },
@@ -107,7 +108,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   },
   PolicyNotAccepted: {
     about:
-      'The Gateway has not accepted the BackendTLSPolicy, which makes it connect to the API over TLS. If the Gateway controller does not support BackendTLSPolicy, set `backendTLS: false` in the `gateway` section of the spec.',
+      'The Gateway has not accepted the BackendTLSPolicy that configures TLS from the Gateway to the OpenStack API. If the Gateway controller does not support BackendTLSPolicy, set `backendTLS: false` in the `gateway` section of the spec.',
     commands: [describe, edit],
     more: 'secure/tls.md',
   },
@@ -147,7 +148,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   JobSlow: {
     isForPeople: true,
     about:
-      'A Job has been running for more than 10 minutes. It may be waiting for a lock or an unresponsive server. Check its log. The operator never stops a migration.',
+      'A Job has been running for more than 10 minutes. It may be waiting for a lock or an unresponsive server. Check the log of the Job. Database migration Jobs have no deadline, so the operator does not stop them.',
     commands: [logs, describe],
   },
   JobSuspended: {
@@ -173,27 +174,27 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   ClusteringRequired: {
     isForPeople: true,
     about:
-      'The existing data belongs to a cluster, and clustering cannot be disabled afterward. Restore the previous clustering settings in the spec.',
+      'The spec disables clustering, but the existing data was written in clustered mode. Clustering cannot be disabled after it has been enabled. Restore the previous clustering settings in the spec.',
     commands: [edit],
     more: 'configure/high-availability.md',
   },
   MigrationIncomplete: {
     isForPeople: true,
     about:
-      'The release was rolled back before its schema migration completed, so the schema may be partly changed. Complete the upgrade, or restore a backup.',
+      'An OpenStack upgrade was rolled back before its database migration completed, so the database schema may be partly upgraded. Complete the upgrade, or restore a backup.',
     more: 'operate/upgrade.md',
     commands: [edit],
   },
   IncompatibleRelease: {
     isForPeople: true,
     about:
-      'The release is unknown, older than the data or too far ahead of it, or the previous upgrade has not completed. Set the release that the message names.',
+      'The operator cannot deploy the requested OpenStack release. Either the release is unknown, the change is a downgrade or skips too many releases, or the previous upgrade has not completed. In the spec, set the release that the condition message names.',
     more: 'operate/upgrade.md',
     commands: [edit],
   },
   DependencyNotReady: {
     about:
-      'A resource that this resource depends on does not exist or is not Ready. Create or repair that resource, or change the reference in the spec.',
+      'A dependency of this custom resource, such as its MariaDB or Keystone, does not exist or is not Ready. Create or repair the dependency, or change the reference in the spec.',
     commands: ['kubectl -n $NS get openstack', edit],
   },
   Paused: {
@@ -214,7 +215,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   SecretInvalid: {
     isForPeople: true,
     about:
-      'A Secret contains a value that the operator cannot use. Store the value as one line without a trailing newline, for example with `printf` instead of `echo`. If the message names a CA or an issuer, repair that instead.',
+      'A Secret contains a value that the operator cannot use. Store the value as one line without a trailing newline, for example with `printf` instead of `echo`. If the condition message reports a problem with a CA or an issuer, correct its certificate or private key instead.',
     commands: [describe],
   },
   SecretUnreadable: {
@@ -224,19 +225,19 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   },
   SecretLost: {
     about:
-      'A Secret with a key or password for existing data was deleted. Restore it from a backup. Without a backup, create the Secret with the keys that the message lists, and adopt it. A password can have any value, because the operator sets it again. To generate a Keystone credential key, run `openssl rand -base64 32 | tr -- +/ -_`. Data that was encrypted with a lost Barbican key or Keystone credential key cannot be recovered.',
+      'A Secret with a key or password for existing data was deleted. Restore it from a backup. Without a backup, create the Secret with the keys that the condition message lists, and run the adopt command. You can choose new passwords, because the operator updates the accounts to match. To generate a Keystone credential key, run `openssl rand -base64 32 | tr -- +/ -_`. Data that was encrypted with a lost Barbican key or Keystone credential key cannot be recovered.',
     commands: ['kubectl -n $NS get secrets', 'kubectl openstack adopt -n $NS $RESOURCE'],
   },
   KeyReplaced: {
     isForPeople: true,
     about:
-      "An encryption key in a Secret was overwritten, but existing data is encrypted with the original key. The services keep using the original key, and rollouts are blocked. Restore the original key from a backup, or from the service's configuration Secret, which still contains it.",
+      "An encryption key in a Secret was overwritten, but existing data is encrypted with the original key. The services keep using the original key, and rollouts are blocked. Restore the original key from a backup, or copy it from the service's configuration Secret, which still contains the original key.",
     commands: [describe],
   },
   KeyMissing: {
     isForPeople: true,
     about:
-      'A key is missing from a generated Secret. Restore the key from a backup. Do not delete the Secret unless you accept new values: data that was encrypted with the old values cannot be recovered.',
+      'A key is missing from a generated Secret. Restore the key from a backup. If you delete the Secret instead, its values are replaced, and data that was encrypted with the old values cannot be recovered.',
     commands: [describe],
   },
   StorageClassNotFound: {
@@ -270,14 +271,14 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   DataReplaced: {
     isForPeople: true,
     about:
-      'The database volume was replaced and may not contain the original data. Restore the data, and then set the `accept-data` annotation that the condition message shows. To start with an empty database and abandon the old data, use the value that ends in `=empty`.',
+      'The database volume was replaced and may not contain the original data. Restore the data, and then set the `accept-data` annotation that the condition message shows. To start with an empty database and abandon the old data, set the annotation to the value that ends in `=empty`.',
     commands: [explained],
     more: 'operate/backup.md',
   },
   VolumeReplaced: {
     isForPeople: true,
     about:
-      'The volume was replaced and may not contain the original data. Restore the data, and then set the `accept-data` annotation that the condition message shows. To continue without the old data, use the value that ends in `=empty`.',
+      'The volume was replaced and may not contain the original data. Restore the data, and then set the `accept-data` annotation that the condition message shows. To continue without the old data, set the annotation to the value that ends in `=empty`.',
     commands: [explained],
   },
 
@@ -285,7 +286,7 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   ComputeRemovalBlocked: {
     isForPeople: true,
     about:
-      'A compute node was removed, but Nova cannot deregister it. Evacuate or delete the instances on that host, or stop the nova-compute process that still reports from it.',
+      'A compute node was removed, but Nova cannot deregister it. Evacuate or delete the instances on that host, or stop the nova-compute process that is still running on the host.',
     commands: ['openstack server list --all-projects --host NODE', retry],
   },
   PrivilegedDisabled: {
@@ -310,25 +311,26 @@ export const remedies: Readonly<Record<string, Remedy>> = {
   NameConflict: {
     isForPeople: true,
     about:
-      'An object with the required name already exists and does not belong to this resource. Inspect the object. Then adopt it, delete it, or use a different name for the resource.',
+      'The operator cannot create a Kubernetes object, because an object with the same name exists and does not belong to this custom resource. Inspect the existing object. Then adopt or delete that object, or give the custom resource a different name.',
     commands: ['kubectl openstack adopt -n $NS $RESOURCE'],
     more: 'operate/adopt.md',
   },
   Overridden: {
     isForPeople: true,
     about:
-      'Another controller or an admission policy keeps reverting a field that the operator sets. Set the value from the condition message in the spec, or stop the other controller from changing the field.',
+      'Another controller or an admission policy keeps reverting a field that the operator sets. Change the spec to match the value that the condition message reports, or stop the other controller from changing the field.',
     commands: ['kubectl -n $NS get $OBJECT -o yaml --show-managed-fields'],
     more: 'installation/air-gapped.md',
   },
   TooLarge: {
     isForPeople: true,
-    about: 'The object is too large for the operator to read. Remove the content that was added to it.',
+    about:
+      'A Kubernetes object that the operator manages has grown too large for the operator to read. Edit the object and remove the data that another user or tool added.',
     commands: ['kubectl -n $NS edit $OBJECT'],
   },
   StillReferenced: {
     about:
-      'The resource is being deleted, but another resource refers to it. Delete the other resource or change its reference. A deletion cannot be canceled: to keep the resource and its data, delete it again with `--cascade=orphan` and then reapply it.',
+      'The deletion of this custom resource is blocked because another custom resource refers to it. Delete the other custom resource or change its reference. A deletion cannot be canceled. To keep the workloads and data, repeat the delete command with `--cascade=orphan`, and then reapply the manifest.',
     commands: ['kubectl -n $NS get $OBJECT'],
     more: 'concepts/deletion.md',
   },

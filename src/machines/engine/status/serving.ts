@@ -27,7 +27,7 @@ export function servingOf(kind: Kind, scope: Scope<unknown>, findings: readonly 
   return {
     is: true,
     reason: 'Serving',
-    message: 'The resource is available to its clients',
+    message: 'The service is available to its clients',
     ...(latest === undefined ? {} : { by: latest.by, since: latest.since ?? 0 }),
     ...(latest?.brokeOffAt === undefined ? {} : { brokeOffAt: latest.brokeOffAt }),
   };
