@@ -55,7 +55,7 @@ async function readKind(
 export function pick(kinds: readonly Kind[], entries: readonly Entry[], words: readonly string[]): Entry {
   const [wanted = '', name = ''] = words.length === 1 ? (words[0] ?? '').split('/') : words;
   if (wanted === '' || words.length > 2)
-    throw new Misuse('Specify one resource as KIND/NAME, such as keystone/cloud-keystone.');
+    throw new Misuse('Specify one custom resource as KIND/NAME, such as keystone/cloud-keystone.');
   const isNameOnly = name === '' && !isKind(kinds, wanted);
   const kind = isNameOnly ? undefined : kindNamed(kinds, wanted);
   const candidates = entries.filter((entry) => kind === undefined || entry.kind === kind);
@@ -66,8 +66,11 @@ export function pick(kinds: readonly Kind[], entries: readonly Entry[], words: r
   const list = (some: readonly Entry[]): string =>
     some.map(({ summary }) => `${summary.kind.toLowerCase()}/${summary.name}`).join(', ');
   if (new Set(matches.map(({ summary }) => summary.namespace)).size > 1)
-    throw new Misuse(`'${words.join(' ')}' matches resources in several namespaces. Select one with -n NAMESPACE.`);
-  if (matches.length > 1) throw new Misuse(`'${wanted}' matches several resources. Specify one of: ${list(matches)}.`);
+    throw new Misuse(
+      `'${words.join(' ')}' matches custom resources in several namespaces. Select a namespace with -n NAMESPACE.`,
+    );
+  if (matches.length > 1)
+    throw new Misuse(`'${wanted}' matches several custom resources. Specify one of: ${list(matches)}.`);
   const subject = `${kind?.declaration.kind ?? 'resource'}${wantedName === '' ? '' : ` named '${wantedName}'`}`;
   const existing = candidates.length === 0 ? '' : ` Found: ${list(candidates)}.`;
   throw new Misuse(`This namespace has no ${subject}.${existing} To select another namespace, use -n NAMESPACE.`);
@@ -86,7 +89,7 @@ export function pickBehind({ cli: { kinds }, args }: CommandContext, all: readon
   const found = some.find((one) => one === entry || isMadeBy(one.cr, entry.cr));
   if (found !== undefined) return found;
   throw new Misuse(
-    `${entry.summary.kind}/${entry.summary.name} has no ${kind}. Specify a ${kind} or its control plane.`,
+    `This command cannot be used with ${entry.summary.kind}/${entry.summary.name}. Specify a ${kind} resource, or an OpenStackControlPlane that has already created its ${kind} resource.`,
   );
 }
 
@@ -95,7 +98,7 @@ export function kindNamed(kinds: readonly Kind[], wanted: string): Kind {
   const found = kinds.find((kind) => isKind([kind], wanted));
   if (found !== undefined) return found;
   const known = kinds.map(({ declaration }) => declaration.kind.toLowerCase()).join(', ');
-  throw new Misuse(`Unknown kind '${wanted}'. The kinds are: ${known}.`);
+  throw new Misuse(`Unknown kind '${wanted}'. Valid kinds are: ${known}.`);
 }
 
 function isKind(kinds: readonly Kind[], wanted: string): boolean {

@@ -50,7 +50,10 @@ export interface CommandDefinition<Flags = never> {
   readonly run: (context: CommandContext, flags: Flags) => Promise<number>;
 }
 
-export const allNamespacesOption = new Option('-A, --all-namespaces', 'Include the resources of all namespaces');
+export const allNamespacesOption = new Option(
+  '-A, --all-namespaces',
+  'Include the OpenStack custom resources in all namespaces',
+);
 
 export const yesOption = new Option('-y, --yes', 'Do not prompt for confirmation').default(false, 'prompt');
 
@@ -78,5 +81,8 @@ export function toJson(value: unknown): string {
 /** Prompts unless `--yes` is set. Throws `CommandError` if the user declines or the input is not a terminal. */
 export async function confirm(cli: Cli, isConfirmed: boolean, question: string): Promise<void> {
   if (isConfirmed || (await cli.ask(question))) return;
-  throw new CommandError('Canceled without making changes. To skip the prompt, use --yes.', ExitCode.incomplete);
+  throw new CommandError(
+    'Canceled without making changes. To skip the confirmation prompt, use --yes.',
+    ExitCode.incomplete,
+  );
 }

@@ -19,8 +19,8 @@ export async function explainEmptyResult(
   const others = [...places].map(([name, count]) => `${name} (${count})`).join(', ');
   const hint =
     others === ''
-      ? 'Create a control plane with kubectl apply.'
-      : `These namespaces have resources: ${others}. Select one with -n NAMESPACE.`;
+      ? 'To deploy OpenStack, create an OpenStackControlPlane resource with kubectl apply.'
+      : `These namespaces contain OpenStack resources: ${others}. Select a namespace with -n NAMESPACE.`;
   if (namespace === undefined) return new CommandError(`No OpenStack resources found. ${hint}`, ExitCode.incomplete);
   if (!(await isThere(client, namespace))) return new CommandError(`Namespace '${namespace}' does not exist. ${hint}`);
   return new CommandError(`No OpenStack resources found in namespace '${namespace}'. ${hint}`, ExitCode.incomplete);

@@ -6,9 +6,13 @@ import { ExitCode, toJson, type CommandContext } from './command.ts';
 import { explainEmptyResult } from './empty.ts';
 import { readWithDoubt } from './staleness.ts';
 
-const resourceHelp = 'KIND/NAME, KIND NAME, or a name that only one resource has';
+const resourceHelp =
+  'Custom resource to select, as KIND/NAME or KIND NAME. You can omit the kind if the name is unique.';
 export const resourceArgument = new Argument('<resource...>', resourceHelp);
-export const optionalResourceArgument = new Argument('[resource...]', `${resourceHelp}. Defaults to all resources.`);
+export const optionalResourceArgument = new Argument(
+  '[resource...]',
+  `${resourceHelp} Defaults to all OpenStack custom resources.`,
+);
 
 /** `text` and `wide` are read by a user, so warnings go to standard output. Other formats send them to standard error. */
 type Format = 'text' | 'wide' | 'json' | 'file';

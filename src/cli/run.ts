@@ -92,7 +92,10 @@ export async function run(args: readonly string[], cli: Cli): Promise<number> {
 function createProgram(cli: Cli, setExitCode: (code: number) => void): Command {
   const program = new Command('kubectl openstack')
     .description('Inspect, troubleshoot and operate OpenStack control planes that openstack-operator manages.')
-    .option('-n, --namespace <name>', 'Namespace of the resources. Defaults to the namespace of the current context.')
+    .option(
+      '-n, --namespace <name>',
+      'Namespace of the OpenStack custom resources. Defaults to the namespace of the current context.',
+    )
     .option('--kubeconfig <file>', 'Path of the kubeconfig file. Defaults to $KUBECONFIG or ~/.kube/config.')
     .option('--context <name>', 'Name of the kubeconfig context to use')
     .version(version, '--version', 'Print the version of the plugin')

@@ -62,8 +62,8 @@ function headlineOf(entries: readonly Entry[]): string {
     ready === all && all > 1
       ? `All ${all} resources are Ready.`
       : `${ready} of ${plural(all, 'resource')} ${verb(all)} Ready.`,
-    ...(serving > 0 ? [`${serving} ${verb(serving)} not Ready but still available.`] : []),
-    ...(known.length < all ? [`The status of ${all - known.length} is unknown.`] : []),
+    ...(serving > 0 ? [`${serving} ${verb(serving)} not Ready but can still serve requests.`] : []),
+    ...(known.length < all ? [`The status of ${plural(all - known.length, 'resource')} is unknown.`] : []),
     ...(ready === all && scaledDown > 0
       ? [`${scaledDown} ${verb(scaledDown)} unavailable because a component is scaled to zero.`]
       : []),
@@ -104,9 +104,9 @@ function headOf({ health, kind, name, state, since, available, failures, retryAt
 }
 
 const acts = {
-  Wait: 'Automatic. No action is required.',
-  Dependency: 'Automatic, after the dependency is resolved.',
-  Retry: 'Retried automatically until the cause is fixed.',
+  Wait: 'The operator continues automatically. No action is required.',
+  Dependency: 'The operator continues automatically after the problem with the dependency is resolved.',
+  Retry: 'The operator keeps retrying the failed operation until the cause is fixed.',
   UserAction: 'Manual action is required.',
 } as const;
 
@@ -154,8 +154,8 @@ function restOf({ cause, root, pod, blocks, similar, advice, ...why }: Why, now:
 function endText(at: string, now: number): string {
   const isDue = Date.parse(at) <= now;
   return isDue
-    ? `The grace period ended at ${when(at, now)}, but the Pod still exists.`
-    : `The grace period ends at ${at.slice(11)}.`;
+    ? `The termination grace period ended at ${when(at, now)}, but the Pod still exists.`
+    : `The termination grace period of the Pod ends at ${at.slice(11)}.`;
 }
 
 /** Whether it is an outage or the work of somebody who changed something. */
@@ -166,7 +166,7 @@ function changeText(
   if (wasReadyUntil === undefined) return undefined;
   const before = changed === undefined ? Infinity : Date.parse(wasReadyUntil) - Date.parse(changed.at);
   if (changed === undefined || before > recentMs)
-    return `None. The resource was Ready with the same spec until ${when(wasReadyUntil, now)}.`;
+    return `No recent spec change. The custom resource was Ready until ${when(wasReadyUntil, now)}.`;
   const how = before < 0 ? `at ${when(changed.at, now)}` : `${span(before)} before the resource became not Ready`;
   return `${changed.what === 'spec' ? 'The spec was changed' : 'A rotation was requested'} by ${changed.by} ${how}.`;
 }
@@ -235,7 +235,7 @@ export function historyText(
   now: number,
   { withNamespace, isWide }: TableLayout,
 ): string {
-  if (history.length === 0) return 'No transitions or outages found.\n';
+  if (history.length === 0) return 'No state transitions or outages found.\n';
   const hasOutage = history.some(({ outage }) => outage !== undefined);
   return messageTable(
     [

@@ -32,7 +32,7 @@ const spec = z.strictObject({
     .enum(['pvc', 'ceph', 'swift'])
     .default('pvc')
     .describe(
-      'Storage backend for images. Only pvc is supported, which uses one volume and limits Glance to one replica. Defaults to pvc.',
+      'Storage backend for images. The only supported value is pvc, which stores the images on one PersistentVolumeClaim and limits Glance to one replica. Defaults to pvc.',
     ),
   storage,
   cephPoolName: text(

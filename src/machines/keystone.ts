@@ -127,7 +127,7 @@ export const keystone = defineKind(
         .max(64)
         .optional()
         .describe(
-          'Identifier of the data in the Keystone database. When it changes, the other services register their users and endpoints again.',
+          'Identifier that changes when the Keystone database is replaced. After a change, the other OpenStack services register their users and endpoints again.',
         ),
     }),
     columns: [apiColumn],

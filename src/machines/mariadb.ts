@@ -90,7 +90,7 @@ export const mariadb = defineKind(
         .max(64)
         .optional()
         .describe(
-          'Identifier of the stored data, derived from the UID of the PersistentVolumeClaim. Dependent services use it to detect that the data was replaced.',
+          'Identifier of the stored data, derived from the UID of the PersistentVolumeClaim. Dependent services use this identifier to detect that the data was replaced.',
         ),
       acceptedData: z
         .string()

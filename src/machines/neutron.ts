@@ -81,7 +81,7 @@ const spec = z.strictObject({
   novaMetadataHost: hostName
     .default('nova-metadata')
     .describe(
-      'Hostname of the Nova metadata API, to which the metadata agent forwards requests from instances. Defaults to nova-metadata.',
+      'Hostname of the Nova metadata API. The Neutron metadata agent forwards requests from instances to this host. Defaults to nova-metadata.',
     ),
   nodeRollout,
   extraConfig: extraConfig(['neutron.conf', 'ml2_conf.ini']),

@@ -70,13 +70,13 @@ function optionalBlock(kind: Kind) {
 const spec = z.strictObject({
   region: keystone.declaration.spec.shape['region'] as z.ZodDefault<z.ZodString>,
   release: release.describe(
-    `OpenStack release of all services. Change it to upgrade. If omitted, an existing control plane keeps its current release, and a new one uses the operator's default release (${standardRelease} unless --release is set).`,
+    `OpenStack release of all services. To upgrade OpenStack, set this field to a newer release. If omitted, an existing control plane keeps its current release, and a new one uses the operator's default release (${standardRelease} unless the operator runs with the --release flag).`,
   ),
   availability: z
     .enum(['Single', 'HA'])
     .optional()
     .describe(
-      'Availability mode. HA defaults to 3 replicas of MariaDB, RabbitMQ, the OVN databases and Keystone, and 2 replicas of Placement, Neutron and Nova. Glance and Memcached keep 1 replica. HA cannot be changed back to Single. Defaults to Single.',
+      'Whether the control plane is highly available. By default, Single runs 1 replica of each component. HA runs 3 replicas of MariaDB, RabbitMQ, the OVN databases and Keystone, 2 replicas of Placement, Neutron and Nova, and 1 replica of Glance and Memcached. You cannot change HA back to Single. Defaults to Single.',
     ),
   storageBackend: z
     .enum(['pvc', 'ceph', 'lvm'])
@@ -92,7 +92,7 @@ const spec = z.strictObject({
     .describe('Settings that expose the OpenStack APIs outside the cluster.'),
   tls: cloudTLS,
   networkPolicy: networkPolicy.describe(
-    'Creates NetworkPolicies that allow incoming connections to each component only from the clients that need it. If omitted, any Pod in the cluster can connect.',
+    'If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, any Pod in the cluster can connect.',
   ),
   leastPrivilege,
   mariadb: block(mariadb),
@@ -107,7 +107,7 @@ const spec = z.strictObject({
       .unwrap()
       .optional()
       .describe(
-        'Name of a standalone OVNNetwork resource to use, in the same namespace. Set either this field or spec.ovnNetwork.',
+        'Name of an OVNNetwork resource that you created separately in the same namespace. Neutron uses that OVN deployment. Set either this field or spec.ovnNetwork, but not both.',
       ),
   }),
   nova: block(nova),
@@ -286,7 +286,7 @@ export const openStackControlPlane = defineKind(
         .enum(['Infrastructure', 'Identity', 'CoreServices', 'Ready'])
         .optional()
         .describe(
-          'Phase of the initial deployment. It remains Ready even if a component fails later, so use the Ready condition to check current health.',
+          'Progress of the initial deployment: Infrastructure (databases and messaging), Identity (Keystone), CoreServices (the other services), then Ready. The phase stays Ready even if a component fails later. To check current health, use the Ready condition.',
         ),
       publicEndpoint: z
         .string()

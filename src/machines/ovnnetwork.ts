@@ -109,32 +109,32 @@ export const ovnNetwork = defineKind(
         .string()
         .max(255)
         .optional()
-        .describe('Connection string of the OVN northbound database, with DNS names.'),
+        .describe('Connection string of the OVN northbound database. The string identifies the servers by DNS name.'),
       southboundDBEndpoint: z
         .string()
         .max(255)
         .optional()
-        .describe('Connection string of the OVN southbound database, with DNS names.'),
+        .describe('Connection string of the OVN southbound database. The string identifies the servers by DNS name.'),
       northboundDBAddresses: z
         .string()
         .max(255)
         .optional()
         .describe(
-          'Connection string of the OVN northbound database, with IP addresses, for clients that do not resolve DNS names.',
+          'Connection string of the OVN northbound database for clients that cannot resolve DNS names. The string identifies the servers by IP address.',
         ),
       southboundDBAddresses: z
         .string()
         .max(255)
         .optional()
         .describe(
-          'Connection string of the OVN southbound database, with IP addresses, for clients that do not resolve DNS names.',
+          'Connection string of the OVN southbound database for clients that cannot resolve DNS names. The string identifies the servers by IP address.',
         ),
       dataID: z
         .string()
         .max(64)
         .optional()
         .describe(
-          'Identifier of the data in the northbound database, derived from the UID of its PersistentVolumeClaim. Neutron uses it to detect that the data was replaced.',
+          'Identifier of the data in the northbound database, derived from the UID of its PersistentVolumeClaim. Neutron uses this identifier to detect that the data was replaced.',
         ),
       nodes: nodesStatus.optional(),
     }),

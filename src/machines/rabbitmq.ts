@@ -57,7 +57,7 @@ const spec = z.strictObject({
   spread,
   networkPolicy,
   leastPrivilege: leastPrivilege.describe(
-    'Whether services can use dedicated RabbitMQ users. If true, the management API serves only TLS, on port 15671. If false, it also serves plain HTTP on port 15672. Defaults to false.',
+    'Whether each OpenStack service can have its own RabbitMQ user instead of sharing the administrator account. If true, the RabbitMQ management API accepts only TLS connections, on port 15671. If false, the management API also accepts plain HTTP on port 15672. Defaults to false.',
   ),
   deletionPolicy,
 });
@@ -89,7 +89,7 @@ export const rabbitmq = defineKind(
         .max(64)
         .optional()
         .describe(
-          'Identifier of the RabbitMQ volumes, set only when leastPrivilege is true. It changes when a volume is replaced, so that services recreate their RabbitMQ users.',
+          'Identifier that changes when a RabbitMQ volume is replaced. After a change, the OpenStack services recreate their RabbitMQ users. Present only if spec.leastPrivilege is true.',
         ),
     }),
     rules: [...releaseRules, ...clusterRules('clusterEnabled', 'a RabbitMQ cluster'), ...storageRules],

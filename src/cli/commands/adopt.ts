@@ -13,11 +13,9 @@ import { span, table } from '../text.ts';
 
 export const adoptCommand: CommandDefinition<{ yes: boolean }> = {
   name: 'adopt',
-  summary: 'Let a resource adopt existing objects',
+  summary: 'Let a custom resource adopt existing Secrets, volumes and other objects',
   description:
-    'Resolve a NameConflict. List the existing objects whose names a resource needs but that have no valid ownership ' +
-    'signature, and let the resource adopt them with their data. Objects are adopted by UID, so an object that is ' +
-    'later created with the same name is not adopted.\n\n' +
+    'Resolve a NameConflict. This conflict occurs when a Kubernetes object, such as a Secret, already exists under a name that the operator needs, and the operator cannot verify that it created the object. The command lists the conflicting objects and lets the custom resource adopt them with their data. Objects that are created later are not adopted.\n\n' +
     'Requires permission to list and patch the custom resources and the objects to adopt.',
   arguments: [resourceArgument],
   options: [yesOption],
@@ -35,7 +33,7 @@ async function adopt(entry: Entry, { cli, client }: CommandContext, isConfirmed:
   cli.print(foundText(found, cli.clock.now()));
   const free = found.filter((object) => controllerOf(object) === undefined);
   if (free.length === 0) {
-    const message = `An object that has another controller cannot be adopted. Delete the object, or recreate ${kind}/${name} with a different name.`;
+    const message = `The listed objects cannot be adopted, because another controller owns them. Delete the objects, or recreate ${kind}/${name} with a different name.`;
     throw new CommandError(message, ExitCode.incomplete);
   }
   await confirm(cli, isConfirmed, plain(`Let ${kind}/${name} adopt ${free.map(label).join(', ')} with their data?`));

@@ -35,11 +35,20 @@ export const backupCommand: CommandDefinition<{ file?: string }> = {
   name: 'backup',
   summary: 'Dump all databases as SQL',
   description:
-    'Write a consistent dump of all databases to a file or to standard output while the services keep running. The time of a ' +
-    'complete dump is recorded in the BackedUp condition. The dump does not contain Secrets or images.\n\n' +
+    'Write a consistent dump of all databases to a file or to standard output while the services keep running. After a successful dump, the BackedUp condition shows the time of the backup. The dump does not contain Kubernetes Secrets or Glance images.\n\n' +
     'Requires permission to list and patch the custom resources, to list Pods and to run kubectl exec.',
-  arguments: [new Argument('[resource...]', 'Control plane or MariaDB. Optional if the namespace has only one.')],
-  options: [new Option('-f, --file <path>', 'File to write. An existing file is replaced only by a complete dump.')],
+  arguments: [
+    new Argument(
+      '[resource...]',
+      'OpenStackControlPlane or MariaDB resource to back up, as KIND/NAME. You can omit this argument if the namespace contains exactly one MariaDB resource.',
+    ),
+  ],
+  options: [
+    new Option(
+      '-f, --file <path>',
+      'Path of the file to write the SQL dump to. If the file exists, it is overwritten only after the dump succeeds.',
+    ),
+  ],
   examples: { 'Back up the databases': 'backup -n openstack --file cloud.sql' },
   run: backup,
 };

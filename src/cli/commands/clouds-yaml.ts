@@ -22,11 +22,18 @@ export const cloudsYamlCommand: CommandDefinition<{ internal?: true }> = {
   name: 'clouds-yaml',
   summary: 'Print a clouds.yaml file for the admin user',
   description:
-    'Print a clouds.yaml file with which the OpenStack client authenticates as the admin user. The file contains the ' +
+    'Print a clouds.yaml file that lets the OpenStack client authenticate as the admin user. The file contains the ' +
     'admin password.\n\nRequires permission to list the custom resources and to get the admin password Secret.',
-  arguments: [new Argument('[resource...]', 'Control plane or Keystone. Optional if the namespace has only one.')],
-  options: [new Option('--internal', 'Use the in-cluster endpoint even if a public endpoint exists')],
-  examples: { 'Write the file for the OpenStack client': 'clouds-yaml -n openstack > clouds.yaml' },
+  arguments: [
+    new Argument(
+      '[resource...]',
+      'OpenStackControlPlane or Keystone resource that identifies the cloud, as KIND/NAME. You can omit this argument if the namespace contains exactly one Keystone resource.',
+    ),
+  ],
+  options: [
+    new Option('--internal', 'Write the in-cluster Keystone URL to clouds.yaml, even if a public endpoint exists'),
+  ],
+  examples: { 'Create a clouds.yaml file for the OpenStack client': 'clouds-yaml -n openstack > clouds.yaml' },
   run: (context, { internal }) => cloudsYaml(context, internal === true),
 };
 
@@ -35,7 +42,9 @@ async function cloudsYaml(context: CommandContext, isInternal: boolean): Promise
   const { all } = await loadResources(context, 'file');
   const notReady = (message: string): CommandError => new CommandError(message, ExitCode.incomplete);
   if (!all.some(({ summary }) => summary.kind === 'Keystone'))
-    throw notReady('This namespace has no Keystone yet. To wait for it, run: kubectl openstack status --watch');
+    throw notReady(
+      'This namespace has no Keystone resource yet. To wait until it is created, run: kubectl openstack status --watch',
+    );
   const { cr, summary } = pickBehind(context, all, 'Keystone');
   const { namespace, name, owner } = summary;
   const remedy = `To find the cause, run: kubectl openstack why -n ${namespace} keystone/${name}`;
@@ -63,13 +72,13 @@ async function cloudsYaml(context: CommandContext, isInternal: boolean): Promise
   if (isOwn)
     cli.complain(
       plain(
-        `The file refers to a CA bundle. To save it, run: kubectl get -n ${namespace} keystone/${name} -o jsonpath='{.status.certificate.caBundle}' >${cloud}.crt\n`,
+        `This clouds.yaml needs a CA certificate file. To create that file, run: kubectl get -n ${namespace} keystone/${name} -o jsonpath='{.status.certificate.caBundle}' >${cloud}.crt\n`,
       ),
     );
   if (publicUrl === undefined)
     cli.complain(
       plain(
-        `Note: ${url} is reachable only from inside the cluster. To run the client in a Pod, see docs/tutorials/launch-an-instance.md.\n`,
+        `Note: ${url} is reachable only from inside the cluster. To run the OpenStack client in a Pod, see docs/tutorials/launch-an-instance.md.\n`,
       ),
     );
   return ExitCode.success;
@@ -95,7 +104,7 @@ async function valueIn(client: KubeClient, ref: ObjectRef, key: string): Promise
   } catch (error) {
     if (isApiError(error, 'NotFound')) return undefined;
     if (!isApiError(error, 'Forbidden')) throw error;
-    const message = `You do not have permission to get Secret/${ref.name}, which contains the admin password. Request the permission or the file from an administrator.`;
+    const message = `You do not have permission to get Secret/${ref.name}, which contains the admin password. Ask an administrator for this permission or for a clouds.yaml file.`;
     throw new Error(message, { cause: error });
   }
 }

@@ -25,7 +25,7 @@ export function addCompletionCommands(program: Command, cli: Cli): void {
     .command('completion')
     .summary('Print the shell completion script')
     .description(
-      "Print the script that kubectl runs to complete the arguments of this plugin. It works in every shell in which you have enabled kubectl's own completion.",
+      'Print the script that kubectl runs to complete the arguments of this plugin. The script works in any shell in which kubectl completion is enabled.',
     )
     .addHelpText('after', installation)
     .action(() => cli.print(script));

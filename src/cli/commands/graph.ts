@@ -6,9 +6,9 @@ import { loadResource, resourceArgument } from '../resources.ts';
 
 export const graphCommand: CommandDefinition<{ output: 'mermaid' | 'svg' | 'json' }> = {
   name: 'graph',
-  summary: 'Export the state machine diagram of a resource',
+  summary: 'Export the state machine diagram of a custom resource',
   description:
-    'Print the state machine diagram of a resource, with its current state highlighted.\n\n' +
+    'Print the state machine diagram of a custom resource, with its current state highlighted.\n\n' +
     'Requires permission to list the custom resources.',
   arguments: [resourceArgument],
   options: [outputOption('mermaid', 'svg', 'json')],

@@ -10,15 +10,16 @@ export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json
   name: 'history',
   summary: 'List recent state transitions and outages',
   description:
-    'List the state transitions and outages that are recorded in the status of each resource, oldest first. Long ' +
+    'List the state transitions and outages that are recorded in the status of each custom resource, oldest first. Long ' +
     'messages are truncated unless you use -o wide.\n\nRequires permission to list the custom resources.',
   arguments: [optionalResourceArgument],
   options: [
     allNamespacesOption,
     outputOption('text', 'wide', 'json'),
-    new Option('--since <duration>', 'List only entries newer than a duration, such as 30m or 2d').argParser(
-      parseDuration,
-    ),
+    new Option(
+      '--since <duration>',
+      'List only the transitions and outages within this period before now, such as 30m or 2d',
+    ).argParser(parseDuration),
   ],
   examples: { 'Show what happened overnight': 'history -n openstack --since 12h' },
   async run(context, { output, since = Infinity }) {

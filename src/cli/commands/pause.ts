@@ -4,17 +4,18 @@ import { annotate, displayName, loadResource, resourceArgument } from '../resour
 
 export const pauseCommand: CommandDefinition = {
   name: 'pause',
-  summary: 'Pause reconciliation of a resource',
+  summary: 'Pause reconciliation of a custom resource',
   description:
-    'Stop the operator from changing the objects of a resource. Its Pods keep running, and the operator still ' +
-    'updates its status. Pausing a control plane does not pause its services.' +
+    'Stop the operator from changing the Deployments, Secrets and other objects that belong to a custom resource. The Pods keep running, and the operator still reports status. Pausing an OpenStackControlPlane does not pause its components, such as the Nova resource.' +
     '\n\nRequires permission to list and patch the custom resources.',
   arguments: [resourceArgument],
   examples: { 'Pause Nova before you edit its Deployments manually': 'pause -n openstack nova/cloud-nova' },
   async run(context) {
     const { entry } = await loadResource(context, 'text');
     await annotate(context, entry, { [Annotation.paused]: 'true' });
-    context.cli.print(`${displayName(entry)} paused. The operator does not change its objects until you resume it.\n`);
+    context.cli.print(
+      `${displayName(entry)} paused. The operator does not change the Kubernetes objects of this custom resource until you run kubectl openstack resume.\n`,
+    );
     return ExitCode.success;
   },
 };

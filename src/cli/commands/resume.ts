@@ -4,9 +4,9 @@ import { annotate, displayName, loadResource, resourceArgument } from '../resour
 
 export const resumeCommand: CommandDefinition = {
   name: 'resume',
-  summary: 'Resume reconciliation of a paused resource',
+  summary: 'Resume reconciliation of a paused custom resource',
   description:
-    'Resume reconciliation of a paused resource. The operator reverts manual changes to its objects.' +
+    'Resume reconciliation of a paused custom resource. The operator then reverts manual changes to the Deployments and other objects that belong to the custom resource.' +
     '\n\nRequires permission to list and patch the custom resources.',
   arguments: [resourceArgument],
   examples: { 'Resume Nova': 'resume -n openstack nova/cloud-nova' },

@@ -4,9 +4,9 @@ import { annotate, displayName, loadResource, resourceArgument } from '../resour
 
 export const retryCommand: CommandDefinition = {
   name: 'retry',
-  summary: 'Retry the failed Jobs of a resource now',
+  summary: 'Retry the failed Jobs of a custom resource now',
   description:
-    'Retry the failed Jobs of a resource immediately, without waiting for the back-off delay.' +
+    'Retry the failed Jobs of a custom resource immediately, without waiting for the back-off delay.' +
     '\n\nRequires permission to list and patch the custom resources.',
   arguments: [resourceArgument],
   examples: { 'Retry after you fix the cause of a failure': 'retry -n openstack nova/cloud-nova' },

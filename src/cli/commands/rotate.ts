@@ -13,16 +13,24 @@ export const rotateCommand: CommandDefinition<{ force?: true }> = {
   summary: 'Rotate a password, key or certificate',
   description:
     'Request the rotation of a credential. The operator generates a new value and restarts the Pods that use it. ' +
-    'Omit the credential to list the credentials of a resource.\n\n' +
+    'To list the credentials that you can rotate, omit the credential argument.\n\n' +
     'Requires permission to list and patch the custom resources.',
   arguments: [
-    new Argument('<resource>', 'KIND/NAME, or a name that only one resource has'),
+    new Argument(
+      '<resource>',
+      'Custom resource that owns the credential, such as keystone/cloud-keystone. You can omit the kind if the name is unique.',
+    ),
     new Argument('[credential]', 'Name of the credential, such as db-password'),
   ],
-  options: [new Option('--force', 'Start the rotation even if some Pods cannot receive the new value')],
+  options: [
+    new Option(
+      '--force',
+      'Start the rotation even if some Pods that use the credential cannot be updated with the new value',
+    ),
+  ],
   examples: {
     'List the credentials of Keystone': 'rotate -n openstack keystone/cloud-keystone',
-    'Rotate its database password': 'rotate -n openstack keystone/cloud-keystone db-password',
+    'Rotate the database password of Keystone': 'rotate -n openstack keystone/cloud-keystone db-password',
   },
   async run(context, { force }) {
     const { cli, args } = context;
@@ -35,12 +43,14 @@ export const rotateCommand: CommandDefinition<{ force?: true }> = {
     // The annotation holds one request, so a second request would discard the first.
     if (pending !== undefined && previous?.startsWith(`${credential}=`) === false)
       throw new CommandError(
-        `${displayName(entry)} has a pending rotation. Wait for it, or remove the annotation ${Annotation.rotate} to cancel it.\n${pending.message}`,
+        `${displayName(entry)} already has a pending credential rotation. Wait until that rotation finishes, or cancel it by removing the annotation ${Annotation.rotate}.\n${pending.message}`,
       );
     const request = `${credential}=${new Date(cli.clock.now()).toISOString()}${force ? FORCE_SUFFIX : ''}`;
     await annotate(context, entry, { [Annotation.rotate]: request });
     const watch = `kubectl openstack status -n ${entry.summary.namespace} --watch`;
-    cli.print(`Requested the rotation of ${credential} for ${displayName(entry)}. To follow it, run: ${watch}\n`);
+    cli.print(
+      `Requested the rotation of ${credential} for ${displayName(entry)}. To watch the progress, run: ${watch}\n`,
+    );
     return ExitCode.success;
   },
 };
@@ -49,5 +59,5 @@ function describeChoices(entry: Entry, all: readonly Entry[]): string {
   const list = ({ kind }: Entry): string => rotatesOf(kind).join(', ');
   if (list(entry) !== '') return `Specify a credential of ${displayName(entry)}: ${list(entry)}.`;
   const others = all.filter((other) => list(other) !== '').map((other) => `\n  ${displayName(other)}: ${list(other)}`);
-  return `${displayName(entry)} has no credentials to rotate.${others.length === 0 ? '' : ' These resources do:'}${others.join('')}`;
+  return `${displayName(entry)} has no credentials to rotate.${others.length === 0 ? '' : ' These custom resources have credentials that you can rotate:'}${others.join('')}`;
 }

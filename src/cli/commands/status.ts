@@ -11,18 +11,18 @@ import { changesText, heardText, lacksText, statusText } from '../text.ts';
 
 export const statusCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'; watch?: true }> = {
   name: 'status',
-  summary: 'Show the state and health of each resource',
+  summary: 'Show the state and health of each OpenStack custom resource',
   description:
-    'Show the state and health of each resource. Long messages are truncated unless you use -o wide.\n\n' +
+    'Show the state and health of each OpenStack custom resource. Long messages are truncated unless you use -o wide.\n\n' +
     'Requires permission to list the custom resources.',
   arguments: [optionalResourceArgument],
   options: [
     allNamespacesOption,
     outputOption('text', 'wide', 'json'),
-    new Option('-w, --watch', 'Print changes until all resources are Ready'),
+    new Option('-w, --watch', 'Keep printing status changes until all selected custom resources are Ready'),
   ],
   examples: {
-    'Show all resources in a namespace': 'status -n openstack',
+    'Show all OpenStack custom resources in a namespace': 'status -n openstack',
     'Wait for a new control plane to become Ready': 'status -n openstack --watch',
   },
   async run(context, { output, watch }) {

@@ -11,7 +11,7 @@ export const supportBundleCommand: CommandDefinition = {
   name: 'support-bundle',
   summary: 'Print a support bundle for a bug report',
   description:
-    'Print the resources, Events and logs of a namespace and the logs of the operator. Tokens and the values of the ' +
+    'Print the custom resources, workloads, Events and Pod logs of a namespace, and the logs of the operator. Tokens and the values of the ' +
     "namespace's Secrets are redacted.\n\n" +
     'Requires read access to the namespace. This includes its Secrets, because the command must know which values to redact.',
   examples: { 'Save a support bundle': 'support-bundle -n openstack > bundle.txt' },

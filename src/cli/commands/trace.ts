@@ -5,9 +5,9 @@ import { traceText } from '../text.ts';
 
 export const traceCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
   name: 'trace',
-  summary: 'Show the dependency tree of a resource',
+  summary: 'Show the dependency tree of a custom resource',
   description:
-    'Show a resource with its child resources and dependencies, down to the object that blocks it.\n\n' +
+    'Show a custom resource and its components and dependencies as a tree. If the custom resource is not Ready, the tree includes the object that causes the problem.\n\n' +
     'Requires permission to list the custom resources.',
   arguments: [resourceArgument],
   options: [outputOption('text', 'json')],

@@ -17,7 +17,7 @@ export const uiCommand: CommandDefinition<{ port: number }> = {
   async run({ cli, client, kubectlFlags }, { port }) {
     const problem = await lackOf(client, home);
     if (problem !== undefined) {
-      const sandbox = "If you use the sandbox, open the URL that 'npm start' printed instead.";
+      const sandbox = "If you use the sandbox (the simulated cluster), open the URL that 'npm start' printed instead.";
       throw new CommandError([problem.description, ...problem.commands.map((line) => `  ${line}`), sandbox].join('\n'));
     }
     const url = `http://127.0.0.1:${port}`;

@@ -11,7 +11,10 @@ export const versionCommand: CommandDefinition = {
   description:
     'Print the version of the plugin and the image of the installed operator.\n\n' +
     `Requires permission to get Deployments in the namespace ${home}.`,
-  examples: { 'Print both versions': 'version', 'Print the plugin version without a cluster': '--version' },
+  examples: {
+    'Print both versions': 'version',
+    'Print the plugin version without connecting to a cluster': '--version',
+  },
   async run({ cli, client }) {
     cli.print(`kubectl-openstack  ${version}\n`);
     try {

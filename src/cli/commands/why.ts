@@ -10,17 +10,16 @@ import { lacksText, whyAllText, whyText } from '../text.ts';
 
 export const whyCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
   name: 'why',
-  summary: 'Explain why resources are not Ready',
+  summary: 'Explain why custom resources are not Ready',
   description:
-    'Show the object that blocks a resource, its error and a suggested action. Without an argument, list each root ' +
-    'cause once, with the most urgent cause first.\n\n' +
+    'Show why a custom resource is not Ready: the Kubernetes object that causes the problem, the error, and a suggested action. If you do not specify a custom resource, the command lists all root causes, most urgent first.\n\n' +
     'Requires permission to list the custom resources. With permission to read Pods, Events and Nodes, the output ' +
     'also includes exit codes and probe failures.',
   arguments: [optionalResourceArgument],
   options: [allNamespacesOption, outputOption('text', 'json')],
   examples: {
     'Find the root cause of an outage': 'why -n openstack',
-    'Show the progress of each step of one resource': 'why -n openstack keystone/cloud-keystone',
+    'Show which reconciliation steps of one custom resource are complete': 'why -n openstack keystone/cloud-keystone',
   },
   async run(context, { output }) {
     const { cli, client, args } = context;

@@ -8,7 +8,7 @@ export const availability = z
   .enum(['Single', 'HA'])
   .optional()
   .describe(
-    'Availability profile of the service. HA uses short timeouts, so that the service fails over quickly from an unresponsive database or RabbitMQ member, and raises the CPU request of the API. Single does neither. By default, the profile depends on whether the dependencies are clustered.',
+    'Whether the service is tuned for high availability. HA raises the CPU request of the API Pods and shortens timeouts, so that the service quickly fails over when a database or RabbitMQ cluster member stops responding. Single keeps the standard settings. If omitted, the service is tuned for high availability when its dependencies, such as MariaDB, run as clusters.',
   );
 
 /** The field by which what is used so is a cluster. */

@@ -128,19 +128,20 @@ export function blockOf(kind: Kind, without: readonly string[]): z.ZodObject {
 }
 
 const members =
-  'Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 1, or to 3 with availability HA.';
+  'Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.';
 
 /** Fields without a default of their own, where a resource is described within another. */
 const left: Readonly<Record<string, string>> = {
   deletionPolicy:
-    'Policy for the data, passwords and keys of this component when it is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy.',
+    'Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.',
   release:
-    'OpenStack release that selects the container images of this component. OpenStack services default to spec.release. MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.',
+    'OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.',
   replicas:
-    'Number of Pods. If omitted, the component starts with 1 Pod, and you or an autoscaler can scale its resource directly. With availability HA, the defaults described in spec.availability apply.',
+    'Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.',
   northboundDBReplicas: members,
   southboundDBReplicas: members,
-  northdReplicas: 'Number of ovn-northd Pods, of which one is active. Defaults to 1, or to 2 with availability HA.',
+  northdReplicas:
+    'Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 2 if spec.availability is HA, and to 1 otherwise.',
 };
 
 function leaving(field: z.ZodType, about = ''): z.ZodType {
@@ -179,10 +180,13 @@ export function standingOf<Spec>(scope: Scope<Spec>, { id, kind }: ResourcePart<
 }
 
 export const standing = z.object({
-  kind: z.string().max(64).describe("Kind of the component's resource, such as Keystone."),
-  name: z.string().max(64).describe("Name of the component's resource."),
+  kind: z.string().max(64).describe("Kind of the component's custom resource, such as Keystone."),
+  name: z.string().max(64).describe("Name of the component's custom resource."),
   ready: z.boolean().describe('Whether the component is Ready with its latest spec.'),
-  state: z.string().max(64).describe("Current state of the component's state machine."),
+  state: z
+    .string()
+    .max(64)
+    .describe('Current reconciliation state of the component, such as Pending, Ready or Degraded.'),
   release: z.string().max(16).optional().describe('OpenStack release that the service runs or is being upgraded to.'),
   waitingFor: z.string().max(304).optional().describe('Message that explains why the component is not Ready.'),
 });

@@ -69,7 +69,7 @@ export const image = text(
 )
   .optional()
   .describe(
-    "Container image to run. Must be on the operator's list of allowed images. Defaults to the Kolla image for the OpenStack release, from the registry in the operator's --image-prefix flag.",
+    "Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.",
   );
 
 /** What a Pod would be refused for later. */
@@ -124,7 +124,7 @@ export const placement = {
       }),
     })
     .describe(
-      'Labels that a node must have for the Pods to be scheduled on it. Does not apply to the DaemonSets on compute and network nodes.',
+      'Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.',
     ),
   tolerations: z
     .array(
@@ -133,17 +133,17 @@ export const placement = {
           key: labelKey
             .optional()
             .describe(
-              'Taint key that the toleration matches. If omitted, operator must be Exists, and the toleration matches all taints.',
+              'Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.',
             ),
           operator: z
             .enum(['Exists', 'Equal'])
             .optional()
             .describe(
-              'Comparison with the taint value. Equal requires the same value, and Exists matches any value. Defaults to Equal.',
+              'How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.',
             ),
           value: labelValue
             .optional()
-            .describe('Taint value that the toleration matches. Must be empty if operator is Exists.'),
+            .describe('Taint value that the toleration matches. Must be empty if the `operator` field is Exists.'),
           effect: z
             .enum(['NoSchedule', 'PreferNoSchedule', 'NoExecute'])
             .optional()
@@ -197,7 +197,7 @@ export const spread = z
   .enum(['Required', 'Preferred'])
   .optional()
   .describe(
-    'Pod anti-affinity between cluster members. Required schedules each member on a different node. Preferred allows members to share a node if there are too few nodes. Defaults to Required.',
+    'Pod anti-affinity between the Pods of this cluster. Required schedules each Pod on a different node. Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.',
   );
 
 /** Of a kind that is one server, or a cluster of members where the field `by` says so. */
@@ -222,7 +222,7 @@ export const deletionPolicy = z
   .enum(['Retain', 'Delete'])
   .default('Retain')
   .describe(
-    'Policy for volumes, databases, passwords and keys when this resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.',
+    'Whether volumes, databases, passwords and keys are kept when this custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.',
   );
 
 export const storage = z
@@ -263,7 +263,7 @@ export const release = z
   .meta({ enum: Object.keys(releases) })
   .optional()
   .describe(
-    `OpenStack release that selects the container images. If omitted, an existing resource keeps its current release, and a new resource uses the operator's default release (${standardRelease} unless --release is set).`,
+    `OpenStack release that selects the container images. If omitted, an existing custom resource keeps its current release, and a new one uses the operator's default release (${standardRelease} unless the operator runs with the --release flag).`,
   );
 
 /** Of every kind that has both. */
@@ -332,7 +332,7 @@ export const networkPolicy = z
   })
   .optional()
   .describe(
-    'Creates a NetworkPolicy that allows incoming connections only from the clients that need this service. Set to {} to enable it. If omitted, any Pod in the cluster can connect.',
+    'If set, the operator creates a NetworkPolicy that allows incoming connections only from the clients that need this service. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.',
   );
 
 export interface Walled {

@@ -29,22 +29,30 @@ interface Flags {
 
 export const retainedCommand: CommandDefinition<Flags> = {
   name: 'retained',
-  summary: 'List or delete the data of deleted resources',
+  summary: 'List or delete the Secrets and volumes that deleted custom resources left behind',
   description:
-    'List the Secrets and PersistentVolumeClaims that remain after resources with deletionPolicy: Retain were deleted. ' +
-    'With --delete, permanently delete those of the named resources, unless they are in use.\n\n' +
+    'List the Secrets and PersistentVolumeClaims that were kept when a custom resource with deletionPolicy: Retain was deleted. With --delete, permanently delete the Secrets and PersistentVolumeClaims of the custom resources that you specify. Objects that are still in use are skipped.\n\n' +
     'Requires permission to list the custom resources, Secrets, PersistentVolumeClaims, workloads and Pods. ' +
     '--delete also requires permission to delete Secrets and PersistentVolumeClaims.',
-  arguments: [new Argument('[owner...]', 'Deleted resources as KIND/NAME. Required with --delete.')],
+  arguments: [
+    new Argument(
+      '[owner...]',
+      'Deleted custom resources whose retained Secrets and volumes you want to list or delete, such as glance/cloud-glance. If you use --delete, you must specify at least one.',
+    ),
+  ],
   options: [
     allNamespacesOption,
     outputOption('text', 'json'),
-    new Option('--delete', 'Permanently delete the retained objects of the named resources'),
+    new Option(
+      '--delete',
+      'Permanently delete the retained Secrets and PersistentVolumeClaims of the specified custom resources',
+    ),
     yesOption,
   ],
   examples: {
     'List retained data': 'retained -n openstack',
-    'Permanently delete the images of a deleted Glance': 'retained -n openstack --delete glance/cloud-glance',
+    'Permanently delete the images that a deleted Glance resource left behind':
+      'retained -n openstack --delete glance/cloud-glance',
   },
   run: listOrDelete,
 };
@@ -84,7 +92,10 @@ async function remove(
   const free = found.filter(({ usedBy }) => usedBy.length === 0);
   cli.print(leftoversText(found, cli.clock.now(), namespace));
   if (free.length === 0)
-    throw new CommandError('No objects were deleted, because all are in use.', ExitCode.incomplete);
+    throw new CommandError(
+      'Nothing was deleted, because all of the listed Secrets and PersistentVolumeClaims are still in use.',
+      ExitCode.incomplete,
+    );
   cli.print(lossText(free));
   await confirm(cli, isConfirmed, `Permanently delete ${plural(free.length, 'object')}?`);
   const still = new Set(
@@ -167,7 +178,10 @@ interface Sized {
 /** `keystone/main` as `Keystone/main`. */
 function ownerIn(kinds: readonly Kind[], word: string): string {
   const [kind = '', name = ''] = word.split('/');
-  if (name === '') throw new Misuse(`Specify the deleted resource as KIND/NAME instead of '${word}'.`);
+  if (name === '')
+    throw new Misuse(
+      `'${word}' is not in the form KIND/NAME. Specify the deleted custom resource, such as glance/cloud-glance.`,
+    );
   return `${kindNamed(kinds, kind).declaration.kind}/${name}`;
 }
 

@@ -37,7 +37,7 @@ export function leftoversText(left: readonly Leftover[], now: number, namespace:
 }
 
 export const wayOut =
-  '\nA new resource with the same kind and name re-adopts these objects.\nTo delete them permanently, run: kubectl openstack retained --delete KIND/NAME\n';
+  '\nIf you recreate a deleted custom resource with the same kind and name, it reuses its retained objects.\nTo delete the objects permanently, run: kubectl openstack retained --delete KIND/NAME\n';
 
 /** What nobody will ever have again. */
 export function lossText(free: readonly Leftover[]): string {
@@ -49,7 +49,7 @@ export function lossText(free: readonly Leftover[]): string {
     ...(secrets.length === 0
       ? []
       : [
-          `Warning: This deletes the passwords and keys in ${secrets.join(', ')}. Data that they encrypt becomes unreadable, including in backups.`,
+          `Warning: This deletes the passwords and keys in ${secrets.join(', ')}. Data that is encrypted with these keys becomes unreadable, even in backups.`,
         ]),
   ];
   return plain(lines.map((line) => `${line}\n`).join(''));
@@ -60,10 +60,10 @@ export function gapText(missing: readonly string[], all: readonly Leftover[]): s
   const owners = [...new Set(all.flatMap(({ of }) => of ?? []))].sort();
   const rest =
     owners.length === 0
-      ? 'This namespace has no retained objects.'
+      ? 'This namespace has no Secrets or volumes that were retained from deleted custom resources.'
       : `Retained objects exist for: ${owners.join(', ')}.`;
-  if (missing.length === 0) return `--delete requires a deleted resource as KIND/NAME. ${rest}`;
-  return `${missing.join(', ')} still exists or has no retained objects. ${rest}`;
+  if (missing.length === 0) return `--delete requires the KIND/NAME of a deleted custom resource. ${rest}`;
+  return `Found nothing to delete for ${missing.join(', ')}. Either the custom resource still exists, or it left no Secrets or volumes behind. ${rest}`;
 }
 
 function byOwner(a: Leftover, b: Leftover): number {

@@ -62,12 +62,12 @@ export function heldText({ summary, cr }: Entry): string {
   const isSeen = summary.state.startsWith('Deleting');
   const why =
     deletionTimestamp === undefined
-      ? 'The resources that depend on it must be deleted first.'
+      ? 'Other custom resources depend on this one and must be deleted first.'
       : strangers.length > 0 && !finalizers.includes(FINALIZER)
-        ? `The finalizer ${strangers.join(', ')} of another controller blocks its deletion.`
+        ? `The finalizer ${strangers.join(', ')} blocks the deletion. Another controller must remove this finalizer.`
         : isSeen
           ? messageOf(summary)
-          : 'The operator has not observed the deletion. Check that it is running: kubectl get pods -n openstack-operator';
+          : 'The operator has not observed the deletion. Check that the operator is running: kubectl get pods -n openstack-operator';
   return plain(`${glyphs[summary.health]} ${summary.kind}/${summary.name} still exists. ${why}\n`);
 }
 
@@ -83,23 +83,23 @@ export function leftText(left: readonly KubeObject[] | undefined, namespace: str
   ]);
   const where = namespace === undefined ? '-n NAMESPACE' : `-n ${namespace}`;
   const kinds = [...new Set(left.map(({ kind }) => kind.toLowerCase()))].join(',');
-  return `These objects were retained. A new resource with the same kind and name re-adopts them.\n${table(rows)}To permanently delete all of them and their data, run: kubectl delete ${where} ${kinds} -l ${Label.managedBy}=${MANAGED_BY}\nTo delete only the unused objects of one resource, run: kubectl openstack retained ${where} --delete KIND/NAME\n`;
+  return `The following objects were retained. If you recreate a deleted custom resource with the same kind and name, it reuses its objects.\n${table(rows)}To permanently delete all of them and their data, run: kubectl delete ${where} ${kinds} -l ${Label.managedBy}=${MANAGED_BY}\nTo delete only the unused objects of one custom resource, run: kubectl openstack retained ${where} --delete KIND/NAME\n`;
 }
 
 /** How the operator goes, and when its definitions may. */
 export function removalText(others: readonly string[] | undefined): string {
   if (others === undefined)
-    return 'Before you uninstall the operator and its CRDs, make sure that no other namespace uses them. You do not have permission to check this.\n';
+    return 'Before you uninstall the operator and its CRDs, make sure that no other namespace contains OpenStack custom resources. This command could not check, because you do not have permission to list them in all namespaces.\n';
   if (others.length > 0) {
     const some = others.slice(0, 5).join(', ');
     const more = others.length > 5 ? `, and ${others.length - 5} more` : '';
-    return `Do not uninstall the operator or its CRDs. These resources still use them: ${some}${more}.\n`;
+    return `Do not uninstall the operator or its CRDs. These custom resources still need the operator: ${some}${more}.\n`;
   }
   return (
     'You can now uninstall the operator and its CRDs. In a checkout of the installed version, run:\n' +
     '  helm uninstall openstack-operator -n openstack-operator    # without Helm: kubectl delete -k config/\n' +
     '  kubectl delete -k crds/\n' +
-    'Keep Namespace/openstack-operator while retained objects exist. It contains the key that the operator needs to re-adopt them.\n'
+    'Keep Namespace/openstack-operator if you plan to reuse retained Secrets or volumes. That namespace contains the key that the operator needs to recognize them.\n'
   );
 }
 

@@ -36,7 +36,12 @@ export const verifyCommand: CommandDefinition<Flags> = {
     'Run a Job that authenticates as the admin user, uploads an image, creates a network and boots an instance. The ' +
     'Job then deletes everything that it created, even if you interrupt this command.\n\n' +
     'Requires permission to list the custom resources, to get Deployments, to create and list Jobs and to read Pods and their logs.',
-  arguments: [new Argument('[resource...]', 'Control plane or Keystone. Optional if the namespace has only one.')],
+  arguments: [
+    new Argument(
+      '[resource...]',
+      'OpenStackControlPlane or Keystone resource that identifies the cloud, as KIND/NAME. You can omit this argument if the namespace contains exactly one Keystone resource.',
+    ),
+  ],
   options: [outputOption('text', 'json'), timeoutOption],
   examples: { 'Test the cloud after an upgrade': 'verify -n openstack' },
   async run(context, flags) {
@@ -86,7 +91,7 @@ async function verify(context: CommandContext, { output: format, timeout: limitM
   const { name } = job.metadata;
   if (format === 'text')
     cli.print(
-      `Running Job/${name} in namespace ${namespace} as the admin user of Keystone/${cloud}. It creates and then deletes an image, a network, a flavor and an instance.\n`,
+      `Running Job/${name} in namespace ${namespace} as the admin user of Keystone/${cloud}. The Job creates and then deletes an image, a network, a flavor and an instance.\n`,
     );
   await client.create(Builtin.Job, job);
   const steps: Step[] = [];
@@ -116,7 +121,7 @@ async function verify(context: CommandContext, { output: format, timeout: limitM
   if (steps.length === 0) {
     const last = log.trim().split('\n').at(-1) ?? '';
     cli.complain(
-      `Error: The Job reported no results. Last log line: ${plain(last) || '<none>'}\nTo read its log, run: kubectl logs -n ${namespace} job/${name}\n`,
+      `Error: The Job reported no results. Last log line: ${plain(last) || '<none>'}\nTo read the full log, run: kubectl logs -n ${namespace} job/${name}\n`,
     );
   }
   const service = asked[steps.find(({ ok }) => !ok)?.step ?? ''];

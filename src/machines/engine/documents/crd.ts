@@ -62,7 +62,7 @@ export function crdFor(kind: Kind): KubeObject {
                   ...spec,
                   // Whole, with every inner default: the rules are checked on it before those are filled in.
                   ...(declaration.minimal === undefined ? { default: declaration.spec.parse({}) } : {}),
-                  description: `Desired state of the ${type.kind}.`,
+                  description: `Desired state of the ${type.kind} resource.`,
                   ...validations(rules),
                 },
                 status: statusSchema({ ...own, ...(kind.plan.scales === undefined ? {} : scaleStatus) }),
@@ -87,13 +87,14 @@ const scaleStatus: Record<string, Schema> = {
   replicas: {
     type: 'integer',
     format: 'int32',
-    description: 'Desired number of Pods of the main workload. Used by the scale subresource.',
+    description:
+      'Desired number of Pods in the main Deployment or StatefulSet of this custom resource. The scale subresource reports this value.',
   },
   selector: {
     type: 'string',
     maxLength: 1024,
     description:
-      'Label selector for the Pods of the main workload. Used by the scale subresource and the HorizontalPodAutoscaler.',
+      'Label selector for the Pods in the main Deployment or StatefulSet of this custom resource. A HorizontalPodAutoscaler reads this selector through the scale subresource.',
   },
 };
 

@@ -10,7 +10,7 @@ export const backupMaxAgeHours = z
   .max(8760)
   .default(48)
   .describe(
-    'Maximum age of the latest recorded backup, in hours. When the backup is older, the BackedUp condition becomes False. Defaults to 48.',
+    'Maximum age of the latest recorded backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. Defaults to 48.',
   );
 
 const hourMs = 3_600_000;

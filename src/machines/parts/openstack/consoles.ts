@@ -23,7 +23,7 @@ import { apiCertificateOf } from '../tls/served.ts';
  */
 
 export const consoleEndpoint = publicEndpoint.describe(
-  'External URL of the noVNC console proxy. You must provide a proxy or load balancer that forwards this URL to the Service NAME-novncproxy. If omitted, instances have no VNC console.',
+  'External URL of the noVNC console proxy. You must provide a proxy or load balancer that forwards this URL to the Service NAME-novncproxy, where NAME is the name of the Nova resource. If omitted, instances have no VNC console.',
 );
 
 export interface ConsoleSpec extends Secured {

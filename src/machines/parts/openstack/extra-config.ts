@@ -24,13 +24,17 @@ export function extraConfig<const F extends string>(files: readonly [F, ...F[]],
               /^[A-Za-z][\w.]*$/,
               'key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file',
             ).describe('Name of the configuration option, such as debug.'),
-            value: oneLine().optional().describe('Value of the option, on a single line. Set either value or values.'),
+            value: oneLine()
+              .optional()
+              .describe(
+                'Value of the configuration option, on a single line. Set either the `value` field or the `values` field, but not both.',
+              ),
             values: z
               .array(oneLine())
               .max(16)
               .optional()
               .describe(
-                'Values of a multi-valued option. The option is written to the file once for each value. Set either value or values.',
+                'Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.',
               ),
           })
           .meta({ 'x-kubernetes-validations': [...rulesFor(files[0]), ...more] }),
@@ -40,7 +44,7 @@ export function extraConfig<const F extends string>(files: readonly [F, ...F[]],
       .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['file', 'section', 'key'] })
       .default([])
       .describe(
-        'OpenStack configuration options that override the generated configuration. Options that contain credentials, control access, run code or are managed by the operator are rejected.',
+        'OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.',
       )
   );
 }

@@ -35,12 +35,14 @@ export const novaSpec = z.strictObject({
     .max(32)
     .optional()
     .describe(
-      'Number of simulated compute nodes. Allowed only when virtType is fake. With kvm or qemu, each labeled node runs one nova-compute service instead. Defaults to 1.',
+      'Number of simulated compute nodes. You can set this field only if virtType is fake. If virtType is kvm or qemu, nova-compute runs on every node that is labeled as a compute node. Defaults to 1.',
     ),
   ephemeralStorage: z
     .enum(['local', 'ceph'])
     .default('local')
-    .describe('Storage backend for the ephemeral disks of instances. Only local is supported. Defaults to local.'),
+    .describe(
+      'Storage backend for the ephemeral disks of instances. The only supported value is local (the default), which stores the disks on the compute node.',
+    ),
   nodeRollout,
   consoleEndpoint,
   extraConfig: extraConfig(['nova.conf']),

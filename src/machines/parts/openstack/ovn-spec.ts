@@ -22,7 +22,7 @@ const members = (what: string) =>
     .max(5)
     .default(1)
     .describe(
-      `Number of members of the OVN ${what} database. More than 1 requires enableRaftClustering. Set to 0 to stop the database and keep its data. Defaults to 1.`,
+      `Number of members of the OVN ${what} database. To run more than 1 member, set enableRaftClustering to true. Set to 0 to stop the database and keep its data. Defaults to 1.`,
     );
 
 /** The spec of an OVNNetwork. */
@@ -51,7 +51,7 @@ export const ovnSpec = z.strictObject({
     .enum(['RollingUpdate', 'OnDelete'])
     .default('RollingUpdate')
     .describe(
-      'Update strategy of the Open vSwitch Pods. A restart interrupts the network traffic of the instances on the node. With OnDelete, a Pod is updated only when you delete it. Defaults to RollingUpdate.',
+      'Update strategy of the Open vSwitch Pods. Restarting one of these Pods interrupts the network traffic of the instances on its node. RollingUpdate restarts the Pods automatically. OnDelete updates a Pod only when you delete that Pod. Defaults to RollingUpdate.',
     ),
   sharedWithCNI: z
     .boolean()

@@ -40,7 +40,7 @@ const ingress = z
     secretName: objectName('a Secret', 253)
       .optional()
       .describe(
-        'Name of a TLS Secret with a certificate for all hosts. By default, each API uses a separate Secret, such as cloud-keystone-tls.',
+        'Name of a TLS Secret whose certificate covers the hostnames of all APIs. By default, each API uses a separate Secret, such as cloud-keystone-tls.',
       ),
     waitForAddress: z
       .boolean()
@@ -73,7 +73,7 @@ const service = z.strictObject({
     .optional()
     .meta({ maxProperties: 16 })
     .describe(
-      'Annotations for the Services of individual APIs, keyed by API name, such as keystone. Use them to set the IP address or DNS name of one API. They take precedence over the annotations field.',
+      'Annotations for the Services of individual APIs, keyed by API name, such as keystone. Use this field to set the IP address or DNS name of one API. These annotations override those in the `annotations` field, which applies to all Services.',
     ),
   loadBalancerClass: objectName('a class', 253)
     .optional()
@@ -98,20 +98,20 @@ export function publicEndpoints(names: readonly string[]) {
       domains: hosts
         .optional()
         .describe(
-          'Base DNS domains of the APIs. Each API gets a subdomain, such as keystone.cloud.example.org. The first domain is published in the Keystone catalog. The other domains are also served, so that clients can migrate.',
+          'Base DNS domains of the APIs. Each API gets a subdomain, such as keystone.cloud.example.org. The first domain is published in the Keystone catalog. The APIs also respond on the other domains, so that you can move clients to a new domain gradually.',
         ),
       hosts: z
         .record(z.string().max(16), hosts)
         .optional()
         .meta({ maxProperties: names.length + 1 })
         .describe(
-          'Hostnames for individual APIs, keyed by API name, such as keystone. They take precedence over the hostnames derived from domains.',
+          'Hostnames for individual APIs, keyed by API name, such as keystone. These hostnames take precedence over the hostnames that are derived from the `domains` field.',
         ),
       scheme: z
         .enum(['https', 'http'])
         .optional()
         .describe(
-          'Scheme of the public URLs. Defaults to https with gateway or ingress, and to http with service, because a Service does not terminate TLS.',
+          'Scheme of the public API URLs. Defaults to https if the APIs are exposed through a Gateway or Ingresses. Defaults to http if they are exposed through Services, because a Service does not terminate TLS.',
         ),
       port: z
         .int()
@@ -119,13 +119,13 @@ export function publicEndpoints(names: readonly string[]) {
         .max(65_535)
         .optional()
         .describe(
-          'Port of the public URLs. Defaults to the standard port of the scheme, or to the port of the Service.',
+          'Port of the public API URLs. Defaults to 443 for https and 80 for http. If the APIs are exposed through Services, each URL uses the port of its Service.',
         ),
       consoles: z
         .boolean()
         .optional()
         .describe(
-          'Whether to expose the noVNC proxy, which provides instance consoles in the browser. Its subdomain and its key in hosts are novnc. Defaults to false.',
+          'Whether to expose the noVNC proxy, which provides instance consoles in the browser. The proxy uses the subdomain novnc. To choose a different hostname, set hosts.novnc. Defaults to false.',
         ),
       gateway: gateway
         .optional()

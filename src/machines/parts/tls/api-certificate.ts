@@ -155,7 +155,7 @@ export const certificateField = z
       .max(16_384)
       .optional()
       .describe(
-        'PEM-encoded certificate of the CA that will sign the next API certificate. The operator switches to that certificate after this CA is added to spec.tls.caBundle.',
+        'PEM-encoded certificate of the CA that will sign the next API certificate. The operator switches to the new API certificate after this CA is added to spec.tls.caBundle.',
       ),
     notAfter: z
       .string()

@@ -51,7 +51,7 @@ export const certificateOptions = z
       .enum(apiKeyTypes)
       .optional()
       .describe(
-        "Algorithm and size of the certificate's private key. Defaults to ECDSA-P256, or to the cert-manager default if issuerRef is set.",
+        "Algorithm and size of the certificate's private key. Defaults to ECDSA-P256. If issuerRef is set, the cert-manager default is used instead.",
       ),
   })
   .meta(

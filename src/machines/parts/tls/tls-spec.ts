@@ -24,7 +24,7 @@ export const issuerRef = z
 export const caSecretName = objectName('a Secret in this namespace')
   .optional()
   .describe(
-    'Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, the Secret only provides the CA certificate (`ca.crt`), for issuers that do not publish it.',
+    'Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, cert-manager signs the certificates instead, and the operator reads only `ca.crt` from this Secret. Set both fields if your issuer does not publish its CA certificate.',
   );
 
 const certificates = text(
@@ -42,13 +42,13 @@ export const tls = z
       'PEM-encoded CA certificates that this service and its clients trust. A new API certificate is used only if one of these CAs signed it. If omitted, the CA that signed the API certificate is trusted.',
     ),
     nextCABundle: certificates.describe(
-      'Additional PEM-encoded CA certificates that this service trusts during a CA rotation, before all other services trust them.',
+      'Additional PEM-encoded CA certificates for this service to trust during a CA rotation. This field holds a new CA until all other services also trust that CA.',
     ),
     mode: z
       .enum(tlsModes)
       .default('Required')
       .describe(
-        'TLS enforcement mode. Optional: the API serves HTTP and HTTPS, and other services use HTTP. Preferred: the API serves both, and other services use HTTPS. Required: the API serves only HTTPS. Defaults to Required.',
+        'How strictly the API enforces TLS. In Optional mode, the API serves HTTP and HTTPS, and other services connect over HTTP. In Preferred mode, the API serves both, and other services connect over HTTPS. In Required mode, the API serves only HTTPS. Defaults to Required.',
       ),
   })
   .meta(
