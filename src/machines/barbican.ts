@@ -56,7 +56,7 @@ export const barbican = defineKind(
     uses: serviceUses,
     steps: {
       SecretsReady: {
-        about: 'The Secrets with the passwords, the key encryption key (KEK) and the configuration exist.',
+        about: 'The Secrets that contain the passwords, the key encryption key (KEK) and the configuration exist.',
         apply: [
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),

@@ -141,7 +141,7 @@ export const keystone = defineKind(
     uses: { database: serviceUses.database, cache: serviceUses.cache },
     steps: {
       SecretsReady: {
-        about: 'The Secrets with the passwords, the Fernet keys and the configuration exist.',
+        about: 'The Secrets that contain the passwords, the Fernet keys and the configuration exist.',
         apply: [
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),

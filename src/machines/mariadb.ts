@@ -109,7 +109,7 @@ export const mariadb = defineKind(
     reached: { users: [3306] },
     steps: {
       SecretsReady: {
-        about: 'The Secrets with the root password, the TLS certificate and the configuration exist.',
+        about: 'The Secrets that contain the root password, the TLS certificate and the configuration exist.',
         apply: [
           ingressPolicy<Spec>(),
           generated<Spec>({
@@ -124,7 +124,7 @@ export const mariadb = defineKind(
               const name = `data-${scope.name}-${found}`;
               return found === undefined
                 ? undefined
-                : `the database on PersistentVolumeClaim/${name} was set up with this password`;
+                : `the database on PersistentVolumeClaim/${name} was initialized with the root password from that Secret`;
             },
           }),
           ...serverCertificate<Spec>(),

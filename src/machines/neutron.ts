@@ -152,7 +152,7 @@ export const neutron = defineKind(
     },
     steps: {
       SecretsReady: {
-        about: 'The Secrets with the passwords, the metadata proxy secret and the configuration exist.',
+        about: 'The Secrets that contain the passwords, the metadata proxy secret and the configuration exist.',
         apply: [
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),

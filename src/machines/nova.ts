@@ -80,7 +80,7 @@ const cellSetup: Child<Spec> = job<Spec>({
     const database = trustedIdentity(scope);
     return typeof database === 'string' ? { database, cell: scope.cr.spec.cellName } : database;
   },
-  says: { what: 'the UUID of the cell', form: answerForms.uuid },
+  says: { what: 'the UUID of the Nova cell', form: answerForms.uuid },
   program: (scope) => managing(scope, 'cell-setup', 'cell.sh', { CELL: scope.cr.spec.cellName }),
 });
 
@@ -167,7 +167,7 @@ export const nova = defineKind(
     reached: { anybody: [ports.api, tlsPort(ports.api), vncPort], nodes: [ports.metadata, tlsPort(ports.metadata)] },
     steps: {
       SecretsReady: {
-        about: 'The Secrets with the passwords and the configuration exist.',
+        about: 'The Secrets that contain the passwords and configuration files of the service exist.',
         apply: [
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),
@@ -195,7 +195,8 @@ export const nova = defineKind(
         counts: (scope) => Object.fromEntries(Object.entries(controls).map(([id, name]) => [id, imageOf(scope, name)])),
       }),
       CellReady: {
-        about: 'The cell is registered in the Nova API database.',
+        about:
+          'The Nova cell (a group of compute hosts that share a database and a message queue) is registered in the Nova API database.',
         needs: ['database'],
         apply: [cellSetup],
       },
@@ -222,7 +223,7 @@ export const nova = defineKind(
       },
       Bootstrapped: catalogStep<Spec>(entry),
       ComputesReady: {
-        about: 'All compute hosts are mapped to the cell, and the online data migrations have completed.',
+        about: 'All compute hosts are mapped to the Nova cell, and the online data migrations have completed.',
         needs: ['database', 'identity', 'messaging', 'placement'],
         apply: [
           ...onlineMigrations<Spec>(upgrade),
@@ -290,8 +291,8 @@ function unlessPretends(scope: Scope<Spec>, wanted: boolean) {
   return {
     reason: 'NotNeeded',
     message: wanted
-      ? 'Simulated compute hosts are not needed, because spec.virtType is not fake'
-      : 'Compute Pods on nodes are not needed, because spec.virtType is fake',
+      ? 'Simulated compute hosts are not needed, because spec.virtType selects a real hypervisor'
+      : "Compute Pods on nodes are not needed, because spec.virtType is 'fake', which simulates the compute hosts",
   };
 }
 

@@ -277,7 +277,7 @@ export const openStackControlPlane = defineKind(
     plural: 'openstackcontrolplanes',
     shortNames: ['oscp'],
     about:
-      'OpenStackControlPlane deploys a complete OpenStack cloud. It creates a resource for each component in dependency order: infrastructure, Keystone, and then the other services.',
+      'OpenStackControlPlane deploys a complete OpenStack cloud. It creates a custom resource for each component in dependency order: infrastructure, Keystone, and then the other services.',
     spec,
     minimal: { ovnNetwork: {} },
     longestName: 20,

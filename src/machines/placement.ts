@@ -56,7 +56,7 @@ export const placement = defineKind(
     uses: serviceUses,
     steps: {
       SecretsReady: {
-        about: 'The Secrets with the passwords and the configuration exist.',
+        about: 'The Secrets that contain the passwords and configuration files of the service exist.',
         apply: [
           ingressPolicy<Spec>(),
           ...databaseSecrets<Spec>(),

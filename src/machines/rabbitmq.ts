@@ -101,7 +101,8 @@ export const rabbitmq = defineKind(
     reached: { users: [amqpPort, amqpsPort, managementPort], nodes: [amqpPort, amqpsPort] },
     steps: {
       SecretsReady: {
-        about: 'The Secrets with the credentials, the Erlang cookie, the TLS certificate and the configuration exist.',
+        about:
+          'The Secrets that contain the credentials, the Erlang cookie, the TLS certificate and the configuration exist.',
         apply: [
           ingressPolicy<Spec>(),
           generated<Spec>({
@@ -112,7 +113,7 @@ export const rabbitmq = defineKind(
               const claim = scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name });
               return claim === undefined
                 ? undefined
-                : `the RabbitMQ data on PersistentVolumeClaim/${name} was created with these credentials`;
+                : `the RabbitMQ data on PersistentVolumeClaim/${name} was initialized with the credentials from that Secret`;
             },
             rotate: { as: 'password', restarts: 'dependents', keys: ['password'] },
           }),

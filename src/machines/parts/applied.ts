@@ -102,7 +102,7 @@ function look<Spec>(scope: Scope<Spec>, part: Applied<Spec>, child: Child<Spec>)
   if (difference === undefined || judged.due !== undefined) return { by, ...judged, ...restoration };
   const uid = live.metadata.uid ?? '';
   if (live['immutable'] === true) {
-    const because = `${difference.why}. The object is marked immutable, so the operator recreates it`;
+    const because = `${difference.why}. The object has immutable: true and cannot be updated, so the operator deletes and recreates it`;
     return { by, ...judged, due: deletionOf(part.type, live, 'Background', because) };
   }
   const due: Due = { verb: 'apply', type: part.type, object: written, uid, ...difference, ...files };
@@ -177,7 +177,10 @@ export function differenceIn(live: object, wanted: KubeObject): Difference | und
   if (found === undefined) return undefined;
   if (found.path.includes(Annotation.applied)) return { cause: 'desiredState', why: 'the desired state has changed' };
   if (found.path.includes(Annotation.proof))
-    return { cause: 'ownershipMetadata', why: 'adding the ownership signature of this operator' };
+    return {
+      cause: 'ownershipMetadata',
+      why: 'adding the ownership signature, an annotation that proves that this operator manages the object',
+    };
   if (Object.keys(keptByOthers).some((name) => found.path.endsWith(name)))
     return { cause: 'ownershipMetadata', why: 'adding annotations that prevent pruning by Argo CD and Flux' };
   return {

@@ -26,7 +26,7 @@ export function forEach<Spec>(part: {
       const left = [...new Set(there)].filter((name) => !names.includes(name)).sort();
       const notWanted = (name: string) => () => ({
         reason: 'NotNeeded',
-        message: `The spec no longer lists '${name}'`,
+        message: `'${name}' is no longer needed, because it was removed from the spec`,
       });
       return [...names.map(childFor), ...left.map((name) => optional(childFor(name), notWanted(name)))];
     },

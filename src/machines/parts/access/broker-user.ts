@@ -49,7 +49,7 @@ export function brokerUser(...roles: readonly Role[]): Credential<MessagingSpec>
     unless: (scope) => {
       const { kind, name, object } = scope.peer('messaging');
       if (object === undefined || hasLeastPrivilege(object['spec'])) return undefined;
-      const message = `${kind}/${name} does not allow per-service users. Set spec.leastPrivilege: true on that resource as well`;
+      const message = `${kind}/${name} does not allow a separate user for each service. Set spec.leastPrivilege to true on ${kind}/${name}`;
       return { reason: 'DependencyNotReady', message, by: { kind, name } };
     },
     at: (scope) => {
@@ -71,12 +71,15 @@ export function brokerUserRemoval(): Child<MessagingSpec> {
     program: (scope) => ({ name: 'remove', ...program(scope, 'remove', []) }),
   });
   const look = (scope: Scope<MessagingSpec>) =>
-    skipped(scope, { peer: 'messaging', made, what: 'The RabbitMQ users of the service were not removed' }) ??
-    child.look(scope);
+    skipped(scope, {
+      peer: 'messaging',
+      made,
+      what: "The operator did not remove this service's users from RabbitMQ",
+    }) ?? child.look(scope);
   return optional({ ...child, undoes: made, look }, (scope) =>
     scope.uses('messaging') && scope.record.jobs[made] !== undefined
       ? undefined
-      : { reason: 'NotNeeded', message: 'The service has no RabbitMQ users to remove' },
+      : { reason: 'NotNeeded', message: 'This OpenStack service has no RabbitMQ users that need to be removed' },
   );
 }
 

@@ -36,7 +36,7 @@ export function observeRemovedSecret<Spec>(scope: Scope<Spec>, id: string): Pick
         Builtin.Secret,
         live,
         'Background',
-        'deleting the Secret because its credential has been revoked',
+        'deleting the Secret because the credential that it stores has been revoked',
       ),
     };
   const ownDigests = Object.keys(digests).filter((path) => path.startsWith(`${id}/`));

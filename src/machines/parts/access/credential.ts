@@ -113,7 +113,10 @@ function jobFor<Spec>({ id, keys, isWanted, issuer, unless, at, program }: Crede
   return optional(child, (scope) =>
     isWanted(scope.cr.spec) || isRemoving(scope)
       ? undefined
-      : { reason: 'NotNeeded', message: `The spec does not require the credential '${id}'` },
+      : {
+          reason: 'NotNeeded',
+          message: `The credential '${id}' is not needed, because the current spec does not use it`,
+        },
   );
 }
 

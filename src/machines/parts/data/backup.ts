@@ -28,7 +28,7 @@ export function backedUp({ cr, now, namespace }: Scope<{ readonly backupMaxAgeHo
   }
   const latest = `The latest recorded backup is dated ${new Date(time).toISOString().slice(0, 16)}Z`;
   if (time > now + clockSkewMs) {
-    const message = `${latest}, which is in the future. Correct the clock of the client. ${action}`;
+    const message = `${latest}, which is in the future. Correct the clock of the machine that ran the backup command. ${action}`;
     return { type, status: 'Unknown', reason: 'BackupTimeInvalid', message };
   }
   const expiresAt = time + cr.spec.backupMaxAgeHours * hourMs;

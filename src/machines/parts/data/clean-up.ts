@@ -28,7 +28,8 @@ export function skipped<Spec>(
     const finding = { is: 'ready', settled: true, reason: 'Skipped', message, by: { kind, name } } as const;
     return isSilent ? finding : { ...finding, notes: [{ type: 'Warning', reason: 'CleanUpSkipped', message }] };
   };
-  if (scope.record.jobs[part.made] === undefined) return skip('the Job that sets this up never completed', true);
+  if (scope.record.jobs[part.made] === undefined)
+    return skip('the setup Job never completed, so no cleanup is needed', true);
   if (scope.namespaceTerminating) return skip('the namespace is being deleted');
   if (object === undefined) return skip(`${kind}/${name} no longer exists`);
   // Whatever we make for it the garbage collector deletes at once, and we would make it again, without end.

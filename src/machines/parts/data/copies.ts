@@ -47,7 +47,7 @@ function isLostWhileStopped<Spec>(scope: Scope<Spec>, part: Copies<Spec>): boole
 }
 
 function lostWhileStopped<Spec>(scope: Scope<Spec>, volumes: Child<Spec>): Finding {
-  const message = `${scope.kind}/${scope.name} is stopped and all of its PVCs were deleted. Restore the volumes, or scale it up and restore a backup`;
+  const message = `${scope.kind}/${scope.name} is stopped and all of its PVCs were deleted. Restore the PVCs, or increase the number of replicas and then restore a backup`;
   const by = { kind: 'PersistentVolumeClaim', name: volumes.nameIn(scope) };
   return { is: 'failed', settled: true, stalled: true, reason: 'VolumeLost', message, by };
 }
@@ -61,7 +61,7 @@ export function unlessOfCluster<Spec>(
   // Without a checkpoint, the PVCs of the other members identify a cluster.
   const hasOtherClaims = claimsOf(scope, part.of(scope)).length > 1;
   if (scope.record.volumes[`${part.id}-0`] === undefined && !hasOtherClaims) return undefined;
-  const message = `${scope.kind}/${scope.name} has the data of a cluster, which cannot be converted to a standalone server. Set spec.${by}`;
+  const message = `${scope.kind}/${scope.name} has volumes that were written by a cluster, and a standalone server cannot use them. Set spec.${by}`;
   const who = { kind: scope.kind, name: scope.name };
   return { unknown: { stalled: true, reason: 'ClusteringRequired', message, by: who } };
 }
@@ -83,7 +83,7 @@ function look<Spec>(scope: Scope<Spec>, part: Copies<Spec>, one: Child<Spec>): F
   if (liveReplicas(cluster) > 0 && ordinalOf(part, one.id) >= currentSize(cluster) && one.id in scope.record.volumes)
     return { ...found, learned: { volumes: { [one.id]: undefined } } };
   if (found.reason === 'VolumeTerminating' && hasSurvivingCopy(scope, part)) {
-    const message = `PersistentVolumeClaim/${one.nameIn(scope)} is being deleted. The cluster member keeps running until its Pod is deleted, and then copies the data from the other members`;
+    const message = `PersistentVolumeClaim/${one.nameIn(scope)} is being deleted. The cluster member that uses this PVC keeps running until its Pod is deleted. The replacement Pod copies the data from the other members`;
     return { is: 'ready', settled: true, reason: 'Bound', message, by: found.by };
   }
   const uid = found.learned?.volumes?.[one.id];
@@ -112,14 +112,14 @@ function look<Spec>(scope: Scope<Spec>, part: Copies<Spec>, one: Child<Spec>): F
   // mutation-site: loss-of-all-volumes-ignored
   if (!isThere || !hasAnswered(scope, part, one)) return { ...judged, notes, learned: { ...judged.learned, volumes } };
   if (before === undefined) return judged;
-  const message = `${at} is a new volume (${uid}). Its cluster member copies the data from the other members`;
+  const message = `${at} is a new volume (${uid}). The cluster member that uses this volume copies the data from the other members`;
   return { ...judged, notes: [...(judged.notes ?? []), { type: 'Normal', reason: 'VolumeReplaced', message }] };
 }
 
 /** A ready member has every write. Without one, the lost volume may have held the only copy of the latest writes. */
 function staleCopyWarning<Spec>(scope: Scope<Spec>, part: Copies<Spec>, claim: string): Note[] {
   if (part.madeAgain === true || podsOf(scope, part.component).some(isReady)) return [];
-  const message = `${claim} was replaced while no member was ready. The cluster restarts from the remaining volumes, which may lack recent writes. Check the data, and restore a backup if that is newer`;
+  const message = `${claim} was replaced while no cluster member was ready. The cluster restarts from the remaining volumes, which may lack recent writes. Check the data. If your latest backup is more recent than the data, restore the backup`;
   return [{ type: 'Warning', reason: 'DataMayBeOutdated', message }];
 }
 

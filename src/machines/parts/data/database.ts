@@ -91,12 +91,12 @@ export function trustedIdentity<Spec>(scope: Scope<Spec>): string | Blocked {
   const { dataID } = scope.record;
   if (dataID !== undefined && dataID !== now) {
     const message =
-      `The database of this resource was on volume ${dataID}, but ${peer.kind}/${peer.name} now has volume ${now}. If the database is on ` +
-      `another ${peer.kind}, reference that one. Otherwise, restore a backup and annotate the ${peer.kind} with ` +
+      `The database of this service was on volume ${dataID}, but ${peer.kind}/${peer.name} now has volume ${now}. If the database is in ` +
+      `another ${peer.kind} resource, reference that resource in the spec. Otherwise, restore a backup and annotate the ${peer.kind} with ` +
       `openstack.k8s.io/accept-data=${now}=restored. To start with an empty database instead, use the value ${now}=empty`;
     const hint =
       reportedBy(scope).acceptedData?.startsWith(`${now}=`) === true
-        ? '. To repeat an earlier value, add a suffix such as :2'
+        ? '. If the annotation already had the same value, append a suffix such as :2 so that the operator detects a new request'
         : '';
     return { blocked: { stalled: true, reason: 'DataReplaced', message: message + hint, by } };
   }
@@ -108,7 +108,8 @@ export function trustedIdentity<Spec>(scope: Scope<Spec>): string | Blocked {
  * running API. For `irreplaceable`.
  */
 export function databaseMade<Spec>(scope: Scope<Spec>): string | undefined {
-  if (Object.keys(scope.record.jobs).length > 0) return 'the existing database depends on it';
+  if (Object.keys(scope.record.jobs).length > 0)
+    return 'the existing database depends on the original contents of the Secret';
   const built = [
     [Builtin.Job, 'db-sync'],
     [Builtin.Job, 'bootstrap'],
@@ -265,8 +266,11 @@ export function dropJob<Spec extends DatabaseSpec>(): Child<Spec> {
     ...child,
     undoes: 'db-create',
     look: (scope) =>
-      skipped(scope, { peer: 'database', made: 'db-create', what: 'The database was not dropped' }) ??
-      child.look(scope),
+      skipped(scope, {
+        peer: 'database',
+        made: 'db-create',
+        what: "The operator did not drop this service's database",
+      }) ?? child.look(scope),
   };
 }
 

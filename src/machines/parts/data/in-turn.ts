@@ -30,7 +30,7 @@ export function inTurn(
   const name = `${late.kind}/${late.metadata.name}`;
   return {
     at,
-    message: `${own.kind}/${own.metadata.name} stays at release ${at} until ${name} is Ready at ${release}`,
+    message: `${own.kind}/${own.metadata.name} stays at release ${at} until ${name} has reached release ${release} and is Ready`,
   };
 }
 
@@ -60,7 +60,7 @@ export function between(
   const back = isLast
     ? `Rollback is impossible after the first ${last} Pod is upgraded. Until then, you can roll back by setting spec.release to "${from}"`
     : `To roll back without data loss, set spec.release to "${from}". This is possible until the first Pod of ${last}, the last service, is upgraded`;
-  const some = `${staying.join(', ')} cannot be rolled back to ${from} after reaching ${target}. Until then, you can roll back by setting spec.release to "${from}"`;
+  const some = `${staying.join(', ')} cannot be rolled back to release ${from} after being upgraded to release ${target}. Before that upgrade, you can roll back by setting spec.release to "${from}"`;
   return { release, rollback: staying.length === 0 ? back : some };
 }
 

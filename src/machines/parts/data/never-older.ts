@@ -56,7 +56,7 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, image: string): Find
   const message =
     `${child.type.kind}/${name} cannot be ${live === undefined ? 'created' : 'updated'}: image ${image} has version ${version}, but ` +
     `version ${required} may have written to PersistentVolumeClaim/${claims[0]?.name}, and older versions cannot read ` +
-    `that data. Set spec.image to version ${required} or later, or restore a backup into a new resource`;
+    `that data. Set spec.image to version ${required} or later, or restore a backup into a new ${scope.kind} resource`;
   const { due: _, ...rest } = known;
   return { ...rest, is: 'blocked', settled: live !== undefined, stalled: true, reason: 'IncompatibleRelease', message };
 }

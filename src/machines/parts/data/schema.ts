@@ -216,7 +216,7 @@ function newerSchema<Spec extends Imaged & DatabaseSpec>(
 /** Allows the rollback of the Pods after a migration that did not complete, and warns that the schema may be partly changed. */
 function incompleteMigration<Spec>(scope: Scope<Spec>, from: string, to: string): Finding {
   const message =
-    `${scope.kind}/${scope.name}: the migration from ${from} to ${to} did not complete. If it had started, the schema ` +
+    `${scope.kind}/${scope.name}: the schema migration from release ${from} to ${to} did not complete. If the migration had started, the database schema ` +
     `may be partly changed. Complete the upgrade to ${to}, or restore a backup`;
   const condition = { type: 'SchemaConsistent', status: 'False', reason: 'MigrationIncomplete', message } as const;
   const by = { kind: 'Job', name: childName(scope, id) };

@@ -99,7 +99,10 @@ export function volumesOf<Spec>(
   const each = Array.from({ length: mostReplicas }, (_, ordinal) =>
     optional(
       claim({ ...part, id: `${part.id}-${ordinal}` }, (scope) => `data-${part.of(scope)}-${ordinal}`, part.of),
-      (scope) => (ordinal < count(scope) ? undefined : { reason: 'NotNeeded', message: 'No replica uses this volume' }),
+      (scope) =>
+        ordinal < count(scope)
+          ? undefined
+          : { reason: 'NotNeeded', message: 'This PVC is not needed with the current number of replicas' },
     ),
   );
   return {
@@ -162,7 +165,7 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, part: VolumePart<Spe
   const wantedClass = storage.storageClassName;
   const bound = phaseOf(live) === 'Bound';
   if (!bound && wantedClass !== undefined && isMissing(scope, wantedClass)) {
-    const message = `StorageClass/${wantedClass} does not exist, but the spec sets it as storageClassName. Create the StorageClass`;
+    const message = `StorageClass/${wantedClass} is specified in storageClassName but does not exist. Create the StorageClass`;
     return {
       is: 'blocked',
       settled: false,
@@ -235,7 +238,7 @@ function look<Spec>(scope: Scope<Spec>, child: Child<Spec>, part: VolumePart<Spe
     if (part.keeps !== undefined && recorded !== undefined && recorded !== uid && !isAccepted) {
       const message =
         `${at} is a new volume (${uid}) that lacks the ${part.keeps} of the previous volume (${recorded}). Restore the files, and then ` +
-        `annotate this resource with openstack.k8s.io/accept-data=${uid}=restored. To continue without them, use the value ${uid}=empty`;
+        `annotate ${scope.kind}/${scope.name} with openstack.k8s.io/accept-data=${uid}=restored. To continue without the files, use the value ${uid}=empty`;
       return { is: 'failed', settled: true, stalled: true, reason: 'VolumeReplaced', message, by };
     }
     const message = `${at} is a new volume (${uid}). The data of the previous volume (${recorded}) is lost`;
@@ -264,7 +267,7 @@ export function identified<Spec>(
   const accepted = scope.asked('acceptData');
   // Also where this is the recorded one: resources that use it may remember older data, and wait for the word.
   if (isAcceptedIn(accepted, uid)) {
-    const message = `The data on ${at} (${uid}) was accepted as '${accepted?.split(/[=:]/)[1]}' with the accept-data annotation`;
+    const message = `The accept-data annotation confirmed that ${at} (${uid}) is ${accepted?.split(/[=:]/)[1]}. The operator now uses this volume`;
     const note = { type: 'Warning', reason: 'DataAccepted', message } as const;
     return { ...found, learned: { ...learned, handledRequests: { acceptData: accepted } }, notes: [note] };
   }

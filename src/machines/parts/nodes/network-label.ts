@@ -25,7 +25,7 @@ export function computesWithoutNetwork<Spec>(scope: Scope<Spec>): UnusableNodes 
   if (nodes.length === 0) return undefined;
   const { ovnRef = 'ovn' } = (neutron.object?.['spec'] ?? {}) as { ovnRef?: string };
   const message =
-    `instances on ${listNodes(nodes)} cannot get a network port. ` +
+    `instances on ${listNodes(nodes)} cannot get a network port, because these nodes do not run the OVN node agents. ` +
     `Add the label ${GROUP}/network=${namespace}.${ovnRef} to these nodes, and check the tolerations of Neutron and OVN`;
   return { nodes, reason: 'NetworkLabelMissing', message };
 }

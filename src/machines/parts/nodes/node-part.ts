@@ -44,7 +44,8 @@ export function nodesStep<Spec, Uses extends string = never>(
   ...needs: readonly Uses[]
 ): Step<Spec, Uses> {
   return {
-    about: 'The node agents run on the labeled nodes, if privileged Pods are allowed.',
+    about:
+      'The DaemonSet Pods of this component run on the nodes that are labeled for it. This step is skipped if privileged Pods are not allowed.',
     when: 'kept',
     ...(needs.length === 0 ? {} : { needs }),
     apply: parts,
@@ -62,7 +63,7 @@ function against<Spec>(scope: Scope<Spec>, child: Child<Spec>, { what, nodes }: 
   if (!scope.settings.allowPrivileged) {
     return off(
       'PrivilegedDisabled',
-      'it requires privileged Pods. Set the Helm value clouds.allowPrivileged=true (flag --allow-privileged)',
+      'this component requires privileged Pods, which the operator is not allowed to create. Set the Helm value clouds.allowPrivileged=true (flag --allow-privileged)',
     );
   }
   const level = namespaceOf(scope)?.metadata.labels?.[enforced];
@@ -70,14 +71,14 @@ function against<Spec>(scope: Scope<Spec>, child: Child<Spec>, { what, nodes }: 
     const now = level === undefined ? 'has no Pod Security label' : `enforces the Pod Security level ${level}`;
     return off(
       'NamespaceNotPrivileged',
-      `it requires privileged Pods, but Namespace/${scope.namespace} ${now}. Label the namespace with ${enforced}=privileged`,
+      `this component requires privileged Pods, but Namespace/${scope.namespace} ${now}. Label the namespace with ${enforced}=privileged`,
     );
   }
   const long = Object.entries(nodes(scope)).find(([, value]) => value.length > longestValue);
   if (long === undefined) return undefined;
   return off(
     'LabelTooLong',
-    `the value of its node label ${long.join('=')} would exceed the limit of ${longestValue} characters. Use a shorter resource name or namespace`,
+    `the value of the node label ${long.join('=')} would exceed the Kubernetes limit of ${longestValue} characters. Use a shorter name for the custom resource or the namespace`,
   );
 }
 

@@ -45,7 +45,7 @@ export function hostJobs<Spec>(part: HostsPart<Spec>): readonly Child<Spec>[] {
     (scope) =>
       // mutation-site: host-discovery-job-skipped
       mappingKey(scope, part.wanted(scope))['hosts'] === ''
-        ? { reason: 'NotNeeded', message: 'There are no compute hosts to map to the cell' }
+        ? { reason: 'NotNeeded', message: 'There are no compute hosts to map to the Nova cell' }
         : undefined,
   );
   return [discover, forgetting(part, discover)];
@@ -190,7 +190,7 @@ function kept<Spec>(
       : [
           `Cannot deregister compute hosts that have no Pod but are still up in Nova: ${up}. Stop nova-compute on these hosts`,
         ]),
-    `Then run 'kubectl openstack retry nova/${scope.name}'`,
+    `To retry the deregistration afterward, run 'kubectl openstack retry nova/${scope.name}'`,
   ].join('. ');
   return { message, notes: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }] };
 }

@@ -103,7 +103,7 @@ export function catalogRemovalJob<Spec>(): Child<Spec> {
       skipped(scope, {
         peer: 'identity',
         made: 'endpoint-create',
-        what: 'The Keystone catalog entry was not removed',
+        what: 'The operator did not remove this service from the Keystone catalog',
       }) ?? child.look(scope),
   };
 }

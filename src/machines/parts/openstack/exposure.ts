@@ -43,7 +43,10 @@ export interface Backend {
   readonly selector: Readonly<Record<string, string>>;
 }
 
-export const updatePending: NotReady = { reason: 'RouteNotAccepted', message: 'an update is in progress' };
+export const updatePending: NotReady = {
+  reason: 'RouteNotAccepted',
+  message: 'the latest change to this public endpoint has not taken effect yet',
+};
 
 export const gatewayMethod: ExposureMethod = {
   field: 'gateway',
@@ -78,7 +81,7 @@ export const gatewayMethod: ExposureMethod = {
     if (first === undefined)
       return conditions.length > 0
         ? updatePending
-        : { reason: 'RouteNotAccepted', message: `no controller has accepted the route for ${gateway}` };
+        : { reason: 'RouteNotAccepted', message: `no Gateway controller has accepted the route for ${gateway}` };
     if (accepted.every(({ status }) => status !== 'True')) {
       const message = `${gateway} rejected the route: ${first.reason}: ${first.message}`;
       return { reason: 'RouteNotAccepted', message, stalled: true };

@@ -74,7 +74,7 @@ export function unfinishedUpgrade<Spec extends Imaged>(scope: Scope<Spec>): Bloc
   if (current === undefined || migrated === undefined || desired <= current || migrated >= current) return undefined;
   const message =
     `Nova/${scope.name} cannot upgrade to ${desired} because the online data migrations of ${current} have not ` +
-    `completed. Set spec.release to ${current} and wait until the resource is Ready`;
+    `completed. Set spec.release to ${current} and wait until Nova/${scope.name} is Ready`;
   return {
     blocked: { stalled: true, reason: 'IncompatibleRelease', message, by: { kind: scope.kind, name: scope.name } },
   };

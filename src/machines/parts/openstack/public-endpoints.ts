@@ -98,7 +98,7 @@ function obsoleteChild(slot: Slot): Child<Cloud> {
       const learned = { completed: { [slot.id]: undefined } };
       if (!isOwned(scope, slot) || isReplaced(scope, slot.api)) return { ...removed.look(scope), learned };
       const by = { kind: child.type.kind, name: child.nameIn(scope) };
-      const message = `${by.kind}/${by.name} is kept until the new endpoint is ready and the catalog is updated`;
+      const message = `${by.kind}/${by.name} is kept until the new public endpoint is ready and registered in the Keystone catalog`;
       return { is: 'ready', settled: true, reason: 'Waiting', message, by, learned };
     },
   };
@@ -143,8 +143,8 @@ function checkCertificate(scope: Scope<Cloud>, slot: Slot): NotReady | undefined
   if (tlsSecretOf(slot.live) !== name) return updatePending;
   if (scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) !== undefined) return undefined;
   const message =
-    `its TLS certificate, Secret/${name}, does not exist. Create the Secret, or set ` +
-    'spec.endpoints.public.ingress.waitForCertificate to false if the controller provides the certificate';
+    `Secret/${name}, which must contain the TLS certificate of the Ingress, does not exist. Create the Secret, or set ` +
+    'spec.endpoints.public.ingress.waitForCertificate to false if the ingress controller provides the certificate';
   return { reason: 'IngressCertificateMissing', message };
 }
 

@@ -11,7 +11,7 @@ import { catalogJob, catalogRemovalJob, type CatalogEntry } from './catalog.ts';
 /** DBCreated. `plain`: the databases of a service that has more than the one called like it. */
 export function databaseStep<Spec extends DatabaseSpec>(plain?: readonly string[]): Step<Spec, 'database'> {
   return {
-    about: `The ${plain === undefined ? 'database and the database user' : 'databases and the database user'} exist, and the user has the current password.`,
+    about: `The ${plain === undefined ? 'database and the database user' : 'databases and the database user'} exist in MariaDB, and the user's password matches the password in the Secret.`,
     needs: ['database'],
     apply: [databaseJob<Spec>(plain === undefined ? {} : { plain })],
   };
@@ -37,7 +37,7 @@ export function onSchema<Spec extends DatabaseSpec>(
 /** Bootstrapped: it builds on nothing but Keystone. */
 export function catalogStep<Spec extends PublicSpec>(entry: CatalogEntry<Spec>): Step<Spec, 'identity'> {
   return {
-    about: 'The service user and the catalog endpoints exist in Keystone.',
+    about: 'The user account and the catalog endpoints of this service exist in Keystone.',
     needs: ['identity'],
     when: 'at once',
     apply: [catalogJob<Spec>(entry)],

@@ -53,7 +53,7 @@ export function onDeleteRollout(
   const clauses = [
     `${ready} of ${total} nodes ready`,
     ...(outdated > 0
-      ? [`outdated Pods: ${outdated} (the update strategy is OnDelete, so delete them to update them)`]
+      ? [`outdated Pods: ${outdated} (the update strategy is OnDelete, so each Pod is updated only when you delete it)`]
       : []),
     ...(unreachable.length > 0 ? [describeUnreachable(unreachableNodes)] : []),
   ];

@@ -28,7 +28,7 @@ export function jobProgress<Spec>(
   if (!isMigration)
     return {
       reason: 'JobSlow',
-      message: `${slow}. If it is still running at ${formatTime(deadline)}, it is stopped and retried`,
+      message: `${slow}. If the Job is still running at ${formatTime(deadline)}, it will be stopped and retried`,
       since,
     };
   const message = `${slow}. Migration Jobs have no deadline. Check the log of the Job, and check the database for locks`;

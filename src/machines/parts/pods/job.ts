@@ -180,7 +180,7 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
     };
   }
   if (holds) {
-    const message = `Job/${name} must run again, because it was started with different inputs after its last successful run`;
+    const message = `Job/${name} must run again, because a run with different settings was started after the last successful run`;
     const learned = { jobs: { [task.id]: overtake(recorded) } };
     return { is: 'lost', settled: false, reason: 'Superseded', message, by, learned };
   }
@@ -202,7 +202,7 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
   const failed = conditionOf(live, 'Failed');
   if (!isFor) {
     if (!hasFinished(live) && hasStarted(pods)) {
-      const message = `Job/${name} is still running with its previous inputs. It will run again because ${because}`;
+      const message = `Job/${name} is still running with outdated settings. The Job will run again because ${because}`;
       return waiting(by, message, 'OldRunActive');
     }
     return {
@@ -295,11 +295,11 @@ function otherRun<Spec>(
 }
 
 function whyToRun(recorded: Key | undefined, changed: readonly string[]): string {
-  if (recorded === undefined) return 'it has not completed yet';
+  if (recorded === undefined) return 'no successful run of the Job is recorded';
   if (changed.length > 0) return `its inputs have changed (${changed.join(', ')})`;
   return isOutlived(recorded)
-    ? 'the data that it last ran on was replaced or restored'
-    : 'another run was started after its last successful run';
+    ? 'the data was replaced or restored after the Job last ran'
+    : 'another run of the Job was started after the last successful run';
 }
 
 function succeeded(by: Finding['by']): Finding {

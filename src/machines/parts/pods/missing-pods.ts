@@ -25,7 +25,7 @@ export function askedAgain(type: ResourceType, live: KubeObject, now: number): P
       type,
       ref: refOf(live),
       patch,
-      why: 'prompting Kubernetes to retry the creation of the missing Pod',
+      why: 'updating an annotation so that Kubernetes retries the creation of the missing Pod',
     },
   };
 }

@@ -77,7 +77,7 @@ function failureIn({ type, reason = type, message = '', lastTransitionTime = '' 
   return { reason, message, ...(Number.isNaN(refusedAt) ? {} : { refusedAt }) };
 }
 
-const unseen = 'waiting for Kubernetes to process the latest change';
+const unseen = 'waiting for the Kubernetes controller to observe the latest spec of the workload';
 
 /** How many answer; and where those are enough, what else there is to wait for. `hasOld`: of a template before. */
 function counted(status: Counts, wanted: number, word: 'ready' | 'available', hasOld: boolean): string {

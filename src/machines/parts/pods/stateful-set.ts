@@ -174,23 +174,23 @@ function remade(live: KubeObject, size: Quantity, areMembers: boolean): Due | un
   const now = templates[0]?.spec?.resources?.requests?.storage;
   const why =
     now !== undefined && storedMillis(now) !== storedMillis(size)
-      ? `its volume claim template must change from ${now} to ${size}`
+      ? `the storage size in volumeClaimTemplates must change from ${now} to ${size}`
       : areMembers && policy !== 'Parallel'
-        ? 'its podManagementPolicy must change to Parallel for clustering'
+        ? 'clustering requires podManagementPolicy: Parallel, and that field is immutable'
         : undefined;
   if (why === undefined) return undefined;
   return deletionOf(
     Builtin.StatefulSet,
     live,
     'Orphan',
-    `recreating the StatefulSet because ${why}. Its Pods keep running`,
+    `recreating the StatefulSet because ${why}. The existing Pods keep running`,
   );
 }
 
 function replaceUnusableCertificate(live: KubeObject, pods: readonly KubeObject[], now: number): Due | undefined {
   const pod = findPodWithUnusableCertificate(live, pods, now);
   const why =
-    'replacing the Pod because its certificate has expired or its CA was replaced, so updated Pods cannot connect to it';
+    'replacing the Pod because updated Pods cannot connect to it: its TLS certificate has expired or was signed by a CA that has been replaced';
   return pod === undefined ? undefined : deletionOf(Builtin.Pod, pod, 'Background', why);
 }
 
@@ -201,7 +201,7 @@ function unstuck(live: KubeObject, pods: readonly KubeObject[]): Due | undefined
   if (pod === undefined) return undefined;
   const why =
     stuck === undefined
-      ? 'replacing the outdated Pod, because all other cluster members are ready'
+      ? 'replacing the outdated Pod now that all other cluster members are ready'
       : 'replacing the outdated Pod, because it is failing and blocks the rollout of the StatefulSet';
   // One that answers by now is to be taken in its turn.
   const { resourceVersion } = pod.metadata;

@@ -76,6 +76,6 @@ function liveObject<Spec>(scope: Scope<Spec>, child: Child<Spec>): KubeObject | 
 /** Withholds the update, and reports the state of the blocking workload as the cause. */
 function waitingFor(blocker: Finding, { due: _, ...own }: Finding, name: string): Finding {
   const { reason, by, stalled = false, troubled = false } = blocker;
-  const message = `${name} keeps its current image until the preceding workload in the upgrade order is rolled out; ${blocker.message}`;
+  const message = `${name} keeps its current image until the workload that must be upgraded first has finished its rollout; ${blocker.message}`;
   return { ...own, is: 'progressing', settled: false, rolling: true, reason, message, by, stalled, troubled };
 }

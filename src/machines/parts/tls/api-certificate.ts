@@ -81,7 +81,7 @@ function renewalOf(scope: Scope<Secured>, offer: Offer): Renewal {
   const served = servedBy(scope);
   const { digests = {} } = secretOf(scope, apiCertificateOf(scope)) ?? {};
   if (served === undefined || Object.keys(offer.keys).some((key) => digests[key] === undefined))
-    return { why: 'reissuing the certificate because it or its key is damaged' };
+    return { why: 'reissuing the certificate because the certificate or its private key is missing or invalid' };
   if (offer.authority !== served.authority) return { why: 'reissuing the certificate because the CA has changed' };
   const wakeAt = offer.replaceAt(served.certificate);
   return scope.now < wakeAt

@@ -118,8 +118,8 @@ function judge(policy: KubeObject): Judgement {
     return { is: 'ready', settled: true, reason: 'Ready', message: `${at} is accepted` };
   const why =
     no === undefined
-      ? 'no Gateway has accepted the policy yet'
-      : `the Gateway did not accept the policy: ${no.reason}: ${no.message}`;
+      ? 'no Gateway has accepted the BackendTLSPolicy yet'
+      : `the Gateway did not accept the BackendTLSPolicy: ${no.reason}: ${no.message}`;
   return { is: 'progressing', settled: true, reason: 'PolicyNotAccepted', message: `${at}: ${why}` };
 }
 

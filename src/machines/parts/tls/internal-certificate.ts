@@ -85,7 +85,9 @@ function planLeaf<Spec>(scope: Scope<Spec>, part: InternalCertificate<Spec>, ca:
   // Without a valid certificate there is no working state to preserve.
   const hasNames = (part.dnsNames?.(scope) ?? []).every((dnsName) => leaf?.names.includes(dnsName));
   if (leaf === undefined || issuer === undefined || !hasKey || !hasNames || secret?.unfit !== undefined)
-    return reissue('reissuing the certificate because it, its key or its CA bundle is damaged');
+    return reissue(
+      'reissuing the certificate because the certificate, its private key or the CA bundle is missing or invalid',
+    );
   const expiry = expiryOf(chain);
   if (now >= expiry || now < leaf.notBefore)
     return reissue('reissuing the certificate because it has expired or is not valid yet');
@@ -119,7 +121,11 @@ function planLeaf<Spec>(scope: Scope<Spec>, part: InternalCertificate<Spec>, ca:
       keys,
       renewal: { why: 'removing the previous CA from the trust bundle, because no Pod uses it', keys: bundle() },
     };
-  return { keys, renewal: { wakeAt: now + pollMs }, waiting: waitFor(pod, 'has a certificate of the previous CA') };
+  return {
+    keys,
+    renewal: { wakeAt: now + pollMs },
+    waiting: waitFor(pod, 'still uses a certificate signed by the previous CA'),
+  };
 }
 
 function leafKeys<Spec>(scope: Scope<Spec>, part: InternalCertificate<Spec>, ca: CA): Generators {
