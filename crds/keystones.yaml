@@ -78,7 +78,7 @@ spec:
                   minimum: 0
                   maximum: 32
                 image:
-                  description: Container image to run. Must be on the operator's list of allowed images. Defaults to the Kolla image for the OpenStack release, from the registry in the operator's --image-prefix flag.
+                  description: Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.
                   type: string
                   maxLength: 255
                   pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -86,7 +86,7 @@ spec:
                     - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                       message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                 release:
-                  description: OpenStack release that selects the container images. If omitted, an existing resource keeps its current release, and a new resource uses the operator's default release (2026.1 unless --release is set).
+                  description: OpenStack release that selects the container images. If omitted, an existing custom resource keeps its current release, and a new one uses the operator's default release (2026.1 unless the operator runs with the --release flag).
                   type: string
                   enum:
                     - "2025.1"
@@ -143,7 +143,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                  description: Labels that a node must have for the Pods to be scheduled on it. Does not apply to the DaemonSets on compute and network nodes.
+                  description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.
                   type: object
                   additionalProperties:
                     type: string
@@ -167,7 +167,7 @@ spec:
                         message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
                     properties:
                       key:
-                        description: Taint key that the toleration matches. If omitted, operator must be Exists, and the toleration matches all taints.
+                        description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                         type: string
                         maxLength: 253
                         pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
@@ -175,13 +175,13 @@ spec:
                           - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                             message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                       operator:
-                        description: Comparison with the taint value. Equal requires the same value, and Exists matches any value. Defaults to Equal.
+                        description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
                         type: string
                         enum:
                           - Exists
                           - Equal
                       value:
-                        description: Taint value that the toleration matches. Must be empty if operator is Exists.
+                        description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                         type: string
                         maxLength: 63
                         pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
@@ -282,7 +282,7 @@ spec:
                       required:
                         - name
                     caSecretName:
-                      description: Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, the Secret only provides the CA certificate (`ca.crt`), for issuers that do not publish it.
+                      description: Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, cert-manager signs the certificates instead, and the operator reads only `ca.crt` from this Secret. Set both fields if your issuer does not publish its CA certificate.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -364,7 +364,7 @@ spec:
                           minimum: 1
                           maximum: 87599
                         keyType:
-                          description: Algorithm and size of the certificate's private key. Defaults to ECDSA-P256, or to the cert-manager default if issuerRef is set.
+                          description: Algorithm and size of the certificate's private key. Defaults to ECDSA-P256. If issuerRef is set, the cert-manager default is used instead.
                           type: string
                           enum:
                             - ECDSA-P256
@@ -381,7 +381,7 @@ spec:
                         - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
                           message: a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key
                     nextCABundle:
-                      description: Additional PEM-encoded CA certificates that this service trusts during a CA rotation, before all other services trust them.
+                      description: Additional PEM-encoded CA certificates for this service to trust during a CA rotation. This field holds a new CA until all other services also trust that CA.
                       type: string
                       maxLength: 32768
                       pattern: ^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$
@@ -390,14 +390,14 @@ spec:
                           message: a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key
                     mode:
                       default: Required
-                      description: "TLS enforcement mode. Optional: the API serves HTTP and HTTPS, and other services use HTTP. Preferred: the API serves both, and other services use HTTPS. Required: the API serves only HTTPS. Defaults to Required."
+                      description: How strictly the API enforces TLS. In Optional mode, the API serves HTTP and HTTPS, and other services connect over HTTP. In Preferred mode, the API serves both, and other services connect over HTTPS. In Required mode, the API serves only HTTPS. Defaults to Required.
                       type: string
                       enum:
                         - Optional
                         - Preferred
                         - Required
                 availability:
-                  description: Availability profile of the service. HA uses short timeouts, so that the service fails over quickly from an unresponsive database or RabbitMQ member, and raises the CPU request of the API. Single does neither. By default, the profile depends on whether the dependencies are clustered.
+                  description: Whether the service is tuned for high availability. HA raises the CPU request of the API Pods and shortens timeouts, so that the service quickly fails over when a database or RabbitMQ cluster member stops responding. Single keeps the standard settings. If omitted, the service is tuned for high availability when its dependencies, such as MariaDB, run as clusters.
                   type: string
                   enum:
                     - Single
@@ -440,7 +440,7 @@ spec:
                   maximum: 8760
                 extraConfig:
                   default: []
-                  description: OpenStack configuration options that override the generated configuration. Options that contain credentials, control access, run code or are managed by the operator are rejected.
+                  description: OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.
                   maxItems: 64
                   type: array
                   x-kubernetes-list-type: map
@@ -494,7 +494,7 @@ spec:
                             message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
                         description: Name of the configuration option, such as debug.
                       value:
-                        description: Value of the option, on a single line. Set either value or values.
+                        description: Value of the configuration option, on a single line. Set either the `value` field or the `values` field, but not both.
                         type: string
                         maxLength: 1024
                         pattern: ^[^\r\n\x00]*$
@@ -502,7 +502,7 @@ spec:
                           - rule: self.matches(r'^[^\r\n\x00]*$')
                             message: each value must be a single line without NUL characters
                       values:
-                        description: Values of a multi-valued option. The option is written to the file once for each value. Set either value or values.
+                        description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
                         maxItems: 16
                         type: array
                         items:
@@ -517,7 +517,7 @@ spec:
                       - section
                       - key
                 networkPolicy:
-                  description: Creates a NetworkPolicy that allows incoming connections only from the clients that need this service. Set to {} to enable it. If omitted, any Pod in the cluster can connect.
+                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from the clients that need this service. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
                   type: object
                   properties:
                     nodeCIDRs:
@@ -533,7 +533,7 @@ spec:
                             message: each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24
                 deletionPolicy:
                   default: Retain
-                  description: Policy for volumes, databases, passwords and keys when this resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.
+                  description: Whether volumes, databases, passwords and keys are kept when this custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.
                   type: string
                   enum:
                     - Retain
@@ -547,7 +547,7 @@ spec:
                 fernetKeyRotationInterval: 24
                 extraConfig: []
                 deletionPolicy: Retain
-              description: Desired state of the Keystone.
+              description: Desired state of the Keystone resource.
               x-kubernetes-validations:
                 - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                   message: release must match the release in the image tag. Use the same release in both fields, or remove release
@@ -625,11 +625,11 @@ spec:
                     kind:
                       type: string
                       maxLength: 1024
-                      description: Kind of the object that prevents this resource from being Ready.
+                      description: Kind of the Kubernetes object that prevents this custom resource from being Ready.
                     name:
                       type: string
                       maxLength: 1024
-                      description: Name of the object that prevents this resource from being Ready.
+                      description: Name of the Kubernetes object that prevents this custom resource from being Ready.
                     reason:
                       type: string
                       maxLength: 1024
@@ -637,7 +637,7 @@ spec:
                     since:
                       type: string
                       maxLength: 64
-                      description: Time since which this cause has blocked the resource, in RFC 3339 format.
+                      description: Time at which the reported problem began to block this custom resource, in RFC 3339 format.
                     needs:
                       type: string
                       enum:
@@ -645,12 +645,12 @@ spec:
                         - Dependency
                         - Retry
                         - UserAction
-                      description: "Requirement for reconciliation to continue. Wait: an operation is in progress. Dependency: another resource must change first. Retry: an operation failed and is retried automatically. UserAction: an administrator must intervene."
-                  description: Object and reason that prevent the resource from being Ready. This is the machine-readable form of waitingFor.
+                      description: "Indicates what must happen before reconciliation can continue. Wait: an operation is in progress. Dependency: another custom resource must change first. Retry: an operation failed and is retried automatically. UserAction: an administrator must intervene."
+                  description: Identifies the Kubernetes object that prevents this custom resource from being Ready, and the reason. This is the machine-readable form of status.waitingFor.
                 outages:
                   type: array
                   maxItems: 20
-                  description: Recent periods in which the resource was not Ready after it had been Ready, oldest first. An entry without endTime is ongoing.
+                  description: Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. An entry without endTime is ongoing.
                   items:
                     type: object
                     properties:
@@ -681,7 +681,7 @@ spec:
                       count:
                         type: integer
                         format: int32
-                        description: Number of occurrences. Outages of the same object that recur within 10 minutes are merged into one entry.
+                        description: Number of outages that this entry represents. Outages that the same object causes again within 10 minutes are merged into one entry.
                       remainedAvailable:
                         type: boolean
                         description: Whether the service continued to serve requests throughout the outage.
@@ -702,7 +702,7 @@ spec:
                       maxLength: 16384
                       description: PEM-encoded CA certificates that clients must trust to connect to the API.
                     nextCABundle:
-                      description: PEM-encoded certificate of the CA that will sign the next API certificate. The operator switches to that certificate after this CA is added to spec.tls.caBundle.
+                      description: PEM-encoded certificate of the CA that will sign the next API certificate. The operator switches to the new API certificate after this CA is added to spec.tls.caBundle.
                       type: string
                       maxLength: 16384
                     notAfter:
@@ -712,17 +712,17 @@ spec:
                   required:
                     - caBundle
                 dataID:
-                  description: Identifier of the data in the Keystone database. When it changes, the other services register their users and endpoints again.
+                  description: Identifier that changes when the Keystone database is replaced. After a change, the other OpenStack services register their users and endpoints again.
                   type: string
                   maxLength: 64
                 replicas:
                   type: integer
                   format: int32
-                  description: Desired number of Pods of the main workload. Used by the scale subresource.
+                  description: Desired number of Pods in the main Deployment or StatefulSet of this custom resource. The scale subresource reports this value.
                 selector:
                   type: string
                   maxLength: 1024
-                  description: Label selector for the Pods of the main workload. Used by the scale subresource and the HorizontalPodAutoscaler.
+                  description: Label selector for the Pods in the main Deployment or StatefulSet of this custom resource. A HorizontalPodAutoscaler reads this selector through the scale subresource.
                 machine:
                   type: object
                   properties:
@@ -767,15 +767,15 @@ spec:
                         owner:
                           type: string
                           maxLength: 1024
-                          description: Internal. UID of the resource that last wrote this checkpoint.
+                          description: Internal. UID of the custom resource for which this checkpoint (the record of completed work) was last written.
                         dataID:
                           type: string
                           maxLength: 1024
-                          description: Internal. Identifier of the data that this resource uses. Used to detect a replaced volume.
+                          description: Internal. Identifier of the stored data that this custom resource uses. Used to detect a replaced volume.
                         release:
                           type: string
                           maxLength: 1024
-                          description: Internal. OpenStack release that is recorded for this resource.
+                          description: Internal. OpenStack release that the operator has recorded for this custom resource.
                         jobs:
                           type: object
                           maxProperties: 256
@@ -825,7 +825,7 @@ spec:
                     signature:
                       type: string
                       maxLength: 1024
-                      description: Internal. Signature that verifies that the operator wrote the image names in the checkpoint.
+                      description: Internal. Cryptographic signature that proves that the operator, and not another client, wrote the image names in the checkpoint (the record of completed work).
                     history:
                       type: array
                       maxItems: 20
@@ -849,7 +849,7 @@ spec:
                             maxLength: 32768
                             description: Internal. Cause of the state transition.
                       description: Internal. Most recent transitions of the state machine.
-                  description: Internal. Persisted state of the state machine. If it is removed, the operator reconstructs it.
+                  description: Internal. Persisted state of the state machine. If this field is removed, the operator reconstructs it.
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 32 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most 32 characters

@@ -61,7 +61,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: "OpenStackControlPlane deploys a complete OpenStack cloud. It creates a resource for each component in dependency order: infrastructure, Keystone, and then the other services."
+          description: "OpenStackControlPlane deploys a complete OpenStack cloud. It creates a custom resource for each component in dependency order: infrastructure, Keystone, and then the other services."
           properties:
             apiVersion:
               type: string
@@ -87,7 +87,7 @@ spec:
                     - rule: self.matches(r'^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$')
                       message: region must contain only letters, digits, underscores, dots and hyphens, and must start and end with a letter or digit, such as RegionOne
                 release:
-                  description: OpenStack release of all services. Change it to upgrade. If omitted, an existing control plane keeps its current release, and a new one uses the operator's default release (2026.1 unless --release is set).
+                  description: OpenStack release of all services. To upgrade OpenStack, set this field to a newer release. If omitted, an existing control plane keeps its current release, and a new one uses the operator's default release (2026.1 unless the operator runs with the --release flag).
                   type: string
                   enum:
                     - "2025.1"
@@ -95,7 +95,7 @@ spec:
                     - "2026.1"
                     - "2026.2"
                 availability:
-                  description: Availability mode. HA defaults to 3 replicas of MariaDB, RabbitMQ, the OVN databases and Keystone, and 2 replicas of Placement, Neutron and Nova. Glance and Memcached keep 1 replica. HA cannot be changed back to Single. Defaults to Single.
+                  description: Whether the control plane is highly available. By default, Single runs 1 replica of each component. HA runs 3 replicas of MariaDB, RabbitMQ, the OVN databases and Keystone, 2 replicas of Placement, Neutron and Nova, and 1 replica of Glance and Memcached. You cannot change HA back to Single. Defaults to Single.
                   type: string
                   enum:
                     - Single
@@ -141,7 +141,7 @@ spec:
                       description: External access to the OpenStack APIs through a Gateway, Ingresses or Services. If omitted, the APIs are reachable only inside the cluster.
                       properties:
                         domains:
-                          description: Base DNS domains of the APIs. Each API gets a subdomain, such as keystone.cloud.example.org. The first domain is published in the Keystone catalog. The other domains are also served, so that clients can migrate.
+                          description: Base DNS domains of the APIs. Each API gets a subdomain, such as keystone.cloud.example.org. The first domain is published in the Keystone catalog. The APIs also respond on the other domains, so that you can move clients to a new domain gradually.
                           minItems: 1
                           maxItems: 4
                           type: array
@@ -154,7 +154,7 @@ spec:
                                 message: each domain and host must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org
                         hosts:
                           maxProperties: 6
-                          description: Hostnames for individual APIs, keyed by API name, such as keystone. They take precedence over the hostnames derived from domains.
+                          description: Hostnames for individual APIs, keyed by API name, such as keystone. These hostnames take precedence over the hostnames that are derived from the `domains` field.
                           type: object
                           additionalProperties:
                             minItems: 1
@@ -168,18 +168,18 @@ spec:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: each domain and host must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org
                         scheme:
-                          description: Scheme of the public URLs. Defaults to https with gateway or ingress, and to http with service, because a Service does not terminate TLS.
+                          description: Scheme of the public API URLs. Defaults to https if the APIs are exposed through a Gateway or Ingresses. Defaults to http if they are exposed through Services, because a Service does not terminate TLS.
                           type: string
                           enum:
                             - https
                             - http
                         port:
-                          description: Port of the public URLs. Defaults to the standard port of the scheme, or to the port of the Service.
+                          description: Port of the public API URLs. Defaults to 443 for https and 80 for http. If the APIs are exposed through Services, each URL uses the port of its Service.
                           type: integer
                           minimum: 1
                           maximum: 65535
                         consoles:
-                          description: Whether to expose the noVNC proxy, which provides instance consoles in the browser. Its subdomain and its key in hosts are novnc. Defaults to false.
+                          description: Whether to expose the noVNC proxy, which provides instance consoles in the browser. The proxy uses the subdomain novnc. To choose a different hostname, set hosts.novnc. Defaults to false.
                           type: boolean
                         gateway:
                           description: Exposes the APIs through an existing Gateway (Gateway API), with one HTTPRoute for each API.
@@ -240,7 +240,7 @@ spec:
                                 type: string
                                 maxLength: 1024
                             secretName:
-                              description: Name of a TLS Secret with a certificate for all hosts. By default, each API uses a separate Secret, such as cloud-keystone-tls.
+                              description: Name of a TLS Secret whose certificate covers the hostnames of all APIs. By default, each API uses a separate Secret, such as cloud-keystone-tls.
                               type: string
                               maxLength: 253
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -275,7 +275,7 @@ spec:
                                 maxLength: 1024
                             apiAnnotations:
                               maxProperties: 16
-                              description: Annotations for the Services of individual APIs, keyed by API name, such as keystone. Use them to set the IP address or DNS name of one API. They take precedence over the annotations field.
+                              description: Annotations for the Services of individual APIs, keyed by API name, such as keystone. Use this field to set the IP address or DNS name of one API. These annotations override those in the `annotations` field, which applies to all Services.
                               type: object
                               additionalProperties:
                                 type: object
@@ -338,7 +338,7 @@ spec:
                       required:
                         - name
                     caSecretName:
-                      description: Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, the Secret only provides the CA certificate (`ca.crt`), for issuers that do not publish it.
+                      description: Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, cert-manager signs the certificates instead, and the operator reads only `ca.crt` from this Secret. Set both fields if your issuer does not publish its CA certificate.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -420,7 +420,7 @@ spec:
                           minimum: 1
                           maximum: 87599
                         keyType:
-                          description: Algorithm and size of the certificate's private key. Defaults to ECDSA-P256, or to the cert-manager default if issuerRef is set.
+                          description: Algorithm and size of the certificate's private key. Defaults to ECDSA-P256. If issuerRef is set, the cert-manager default is used instead.
                           type: string
                           enum:
                             - ECDSA-P256
@@ -429,7 +429,7 @@ spec:
                             - RSA-3072
                             - RSA-4096
                 networkPolicy:
-                  description: Creates NetworkPolicies that allow incoming connections to each component only from the clients that need it. If omitted, any Pod in the cluster can connect.
+                  description: If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, any Pod in the cluster can connect.
                   type: object
                   properties:
                     nodeCIDRs:
@@ -463,12 +463,12 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods. If omitted, the component starts with 1 Pod, and you or an autoscaler can scale its resource directly. With availability HA, the defaults described in spec.availability apply.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 5
                     image:
-                      description: Container image to run. Must be on the operator's list of allowed images. Defaults to the Kolla image for the OpenStack release, from the registry in the operator's --image-prefix flag.
+                      description: Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -476,7 +476,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. OpenStack services default to spec.release. MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
                       type: string
                       enum:
                         - "2025.1"
@@ -533,7 +533,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have for the Pods to be scheduled on it. Does not apply to the DaemonSets on compute and network nodes.
+                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.
                       type: object
                       additionalProperties:
                         type: string
@@ -557,7 +557,7 @@ spec:
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
                         properties:
                           key:
-                            description: Taint key that the toleration matches. If omitted, operator must be Exists, and the toleration matches all taints.
+                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
                             pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
@@ -565,13 +565,13 @@ spec:
                               - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
-                            description: Comparison with the taint value. Equal requires the same value, and Exists matches any value. Defaults to Equal.
+                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
                             type: string
                             enum:
                               - Exists
                               - Equal
                           value:
-                            description: Taint value that the toleration matches. Must be empty if operator is Exists.
+                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
                             maxLength: 63
                             pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
@@ -632,19 +632,19 @@ spec:
                       description: Whether to run MariaDB as a Galera cluster. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.
                       type: boolean
                     spread:
-                      description: Pod anti-affinity between cluster members. Required schedules each member on a different node. Preferred allows members to share a node if there are too few nodes. Defaults to Required.
+                      description: Pod anti-affinity between the Pods of this cluster. Required schedules each Pod on a different node. Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
                       type: string
                       enum:
                         - Required
                         - Preferred
                     backupMaxAgeHours:
                       default: 48
-                      description: Maximum age of the latest recorded backup, in hours. When the backup is older, the BackedUp condition becomes False. Defaults to 48.
+                      description: Maximum age of the latest recorded backup, in hours. If the latest backup is older than this, the BackedUp condition becomes False. Defaults to 48.
                       type: integer
                       minimum: 1
                       maximum: 8760
                     deletionPolicy:
-                      description: Policy for the data, passwords and keys of this component when it is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -665,12 +665,12 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods. If omitted, the component starts with 1 Pod, and you or an autoscaler can scale its resource directly. With availability HA, the defaults described in spec.availability apply.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 5
                     image:
-                      description: Container image to run. Must be on the operator's list of allowed images. Defaults to the Kolla image for the OpenStack release, from the registry in the operator's --image-prefix flag.
+                      description: Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -678,7 +678,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. OpenStack services default to spec.release. MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
                       type: string
                       enum:
                         - "2025.1"
@@ -735,7 +735,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have for the Pods to be scheduled on it. Does not apply to the DaemonSets on compute and network nodes.
+                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.
                       type: object
                       additionalProperties:
                         type: string
@@ -759,7 +759,7 @@ spec:
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
                         properties:
                           key:
-                            description: Taint key that the toleration matches. If omitted, operator must be Exists, and the toleration matches all taints.
+                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
                             pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
@@ -767,13 +767,13 @@ spec:
                               - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
-                            description: Comparison with the taint value. Equal requires the same value, and Exists matches any value. Defaults to Equal.
+                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
                             type: string
                             enum:
                               - Exists
                               - Equal
                           value:
-                            description: Taint value that the toleration matches. Must be empty if operator is Exists.
+                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
                             maxLength: 63
                             pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
@@ -834,13 +834,13 @@ spec:
                       description: Whether to run RabbitMQ as a cluster. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.
                       type: boolean
                     spread:
-                      description: Pod anti-affinity between cluster members. Required schedules each member on a different node. Preferred allows members to share a node if there are too few nodes. Defaults to Required.
+                      description: Pod anti-affinity between the Pods of this cluster. Required schedules each Pod on a different node. Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
                       type: string
                       enum:
                         - Required
                         - Preferred
                     deletionPolicy:
-                      description: Policy for the data, passwords and keys of this component when it is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -856,12 +856,12 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods. If omitted, the component starts with 1 Pod, and you or an autoscaler can scale its resource directly. With availability HA, the defaults described in spec.availability apply.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 32
                     image:
-                      description: Container image to run. Must be on the operator's list of allowed images. Defaults to the Kolla image for the OpenStack release, from the registry in the operator's --image-prefix flag.
+                      description: Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -869,7 +869,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. OpenStack services default to spec.release. MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
                       type: string
                       enum:
                         - "2025.1"
@@ -926,7 +926,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have for the Pods to be scheduled on it. Does not apply to the DaemonSets on compute and network nodes.
+                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.
                       type: object
                       additionalProperties:
                         type: string
@@ -950,7 +950,7 @@ spec:
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
                         properties:
                           key:
-                            description: Taint key that the toleration matches. If omitted, operator must be Exists, and the toleration matches all taints.
+                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
                             pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
@@ -958,13 +958,13 @@ spec:
                               - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
-                            description: Comparison with the taint value. Equal requires the same value, and Exists matches any value. Defaults to Equal.
+                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
                             type: string
                             enum:
                               - Exists
                               - Equal
                           value:
-                            description: Taint value that the toleration matches. Must be empty if operator is Exists.
+                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
                             maxLength: 63
                             pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
@@ -1000,7 +1000,7 @@ spec:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                     deletionPolicy:
-                      description: Policy for the data, passwords and keys of this component when it is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -1025,7 +1025,7 @@ spec:
                   type: object
                   properties:
                     image:
-                      description: Container image to run. Must be on the operator's list of allowed images. Defaults to the Kolla image for the OpenStack release, from the registry in the operator's --image-prefix flag.
+                      description: Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -1033,7 +1033,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. OpenStack services default to spec.release. MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
                       type: string
                       enum:
                         - "2025.1"
@@ -1090,7 +1090,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have for the Pods to be scheduled on it. Does not apply to the DaemonSets on compute and network nodes.
+                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.
                       type: object
                       additionalProperties:
                         type: string
@@ -1114,7 +1114,7 @@ spec:
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
                         properties:
                           key:
-                            description: Taint key that the toleration matches. If omitted, operator must be Exists, and the toleration matches all taints.
+                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
                             pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
@@ -1122,13 +1122,13 @@ spec:
                               - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
-                            description: Comparison with the taint value. Equal requires the same value, and Exists matches any value. Defaults to Equal.
+                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
                             type: string
                             enum:
                               - Exists
                               - Equal
                           value:
-                            description: Taint value that the toleration matches. Must be empty if operator is Exists.
+                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
                             maxLength: 63
                             pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
@@ -1164,17 +1164,17 @@ spec:
                         - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                     northboundDBReplicas:
-                      description: Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 1, or to 3 with availability HA.
+                      description: Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
                       type: integer
                       minimum: 0
                       maximum: 5
                     southboundDBReplicas:
-                      description: Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 1, or to 3 with availability HA.
+                      description: Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
                       type: integer
                       minimum: 0
                       maximum: 5
                     northdReplicas:
-                      description: Number of ovn-northd Pods, of which one is active. Defaults to 1, or to 2 with availability HA.
+                      description: Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 2 if spec.availability is HA, and to 1 otherwise.
                       type: integer
                       minimum: 0
                       maximum: 9
@@ -1204,7 +1204,7 @@ spec:
                       description: Whether to run the OVN databases as Raft clusters. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.
                       type: boolean
                     spread:
-                      description: Pod anti-affinity between cluster members. Required schedules each member on a different node. Preferred allows members to share a node if there are too few nodes. Defaults to Required.
+                      description: Pod anti-affinity between the Pods of this cluster. Required schedules each Pod on a different node. Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
                       type: string
                       enum:
                         - Required
@@ -1222,7 +1222,7 @@ spec:
                           x-kubernetes-int-or-string: true
                     openVSwitchUpdateStrategy:
                       default: RollingUpdate
-                      description: Update strategy of the Open vSwitch Pods. A restart interrupts the network traffic of the instances on the node. With OnDelete, a Pod is updated only when you delete it. Defaults to RollingUpdate.
+                      description: Update strategy of the Open vSwitch Pods. Restarting one of these Pods interrupts the network traffic of the instances on its node. RollingUpdate restarts the Pods automatically. OnDelete updates a Pod only when you delete that Pod. Defaults to RollingUpdate.
                       type: string
                       enum:
                         - RollingUpdate
@@ -1240,7 +1240,7 @@ spec:
                         - rule: self.matches(r'^(tcp|ssl):[A-Za-z0-9.:-]+$')
                           message: externalNorthboundDB must have the form tcp:HOST:PORT or ssl:HOST:PORT, such as tcp:ovn.example.com:6641
                     deletionPolicy:
-                      description: Policy for the data, passwords and keys of this component when it is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -1257,12 +1257,12 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods. If omitted, the component starts with 1 Pod, and you or an autoscaler can scale its resource directly. With availability HA, the defaults described in spec.availability apply.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 32
                     image:
-                      description: Container image to run. Must be on the operator's list of allowed images. Defaults to the Kolla image for the OpenStack release, from the registry in the operator's --image-prefix flag.
+                      description: Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -1270,7 +1270,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. OpenStack services default to spec.release. MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
                       type: string
                       enum:
                         - "2025.1"
@@ -1327,7 +1327,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have for the Pods to be scheduled on it. Does not apply to the DaemonSets on compute and network nodes.
+                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.
                       type: object
                       additionalProperties:
                         type: string
@@ -1351,7 +1351,7 @@ spec:
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
                         properties:
                           key:
-                            description: Taint key that the toleration matches. If omitted, operator must be Exists, and the toleration matches all taints.
+                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
                             pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
@@ -1359,13 +1359,13 @@ spec:
                               - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
-                            description: Comparison with the taint value. Equal requires the same value, and Exists matches any value. Defaults to Equal.
+                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
                             type: string
                             enum:
                               - Exists
                               - Equal
                           value:
-                            description: Taint value that the toleration matches. Must be empty if operator is Exists.
+                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
                             maxLength: 63
                             pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
@@ -1429,7 +1429,7 @@ spec:
                       maximum: 8760
                     extraConfig:
                       default: []
-                      description: OpenStack configuration options that override the generated configuration. Options that contain credentials, control access, run code or are managed by the operator are rejected.
+                      description: OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -1483,7 +1483,7 @@ spec:
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
                             description: Name of the configuration option, such as debug.
                           value:
-                            description: Value of the option, on a single line. Set either value or values.
+                            description: Value of the configuration option, on a single line. Set either the `value` field or the `values` field, but not both.
                             type: string
                             maxLength: 1024
                             pattern: ^[^\r\n\x00]*$
@@ -1491,7 +1491,7 @@ spec:
                               - rule: self.matches(r'^[^\r\n\x00]*$')
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of a multi-valued option. The option is written to the file once for each value. Set either value or values.
+                            description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
                             maxItems: 16
                             type: array
                             items:
@@ -1506,7 +1506,7 @@ spec:
                           - section
                           - key
                     deletionPolicy:
-                      description: Policy for the data, passwords and keys of this component when it is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -1530,12 +1530,12 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods. If omitted, the component starts with 1 Pod, and you or an autoscaler can scale its resource directly. With availability HA, the defaults described in spec.availability apply.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 32
                     image:
-                      description: Container image to run. Must be on the operator's list of allowed images. Defaults to the Kolla image for the OpenStack release, from the registry in the operator's --image-prefix flag.
+                      description: Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -1543,7 +1543,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. OpenStack services default to spec.release. MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
                       type: string
                       enum:
                         - "2025.1"
@@ -1600,7 +1600,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have for the Pods to be scheduled on it. Does not apply to the DaemonSets on compute and network nodes.
+                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.
                       type: object
                       additionalProperties:
                         type: string
@@ -1624,7 +1624,7 @@ spec:
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
                         properties:
                           key:
-                            description: Taint key that the toleration matches. If omitted, operator must be Exists, and the toleration matches all taints.
+                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
                             pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
@@ -1632,13 +1632,13 @@ spec:
                               - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
-                            description: Comparison with the taint value. Equal requires the same value, and Exists matches any value. Defaults to Equal.
+                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
                             type: string
                             enum:
                               - Exists
                               - Equal
                           value:
-                            description: Taint value that the toleration matches. Must be empty if operator is Exists.
+                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
                             maxLength: 63
                             pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
@@ -1687,7 +1687,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Policy for the data, passwords and keys of this component when it is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -1715,7 +1715,7 @@ spec:
                               message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     extraConfig:
                       default: []
-                      description: OpenStack configuration options that override the generated configuration. Options that contain credentials, control access, run code or are managed by the operator are rejected.
+                      description: OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -1767,7 +1767,7 @@ spec:
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
                             description: Name of the configuration option, such as debug.
                           value:
-                            description: Value of the option, on a single line. Set either value or values.
+                            description: Value of the configuration option, on a single line. Set either the `value` field or the `values` field, but not both.
                             type: string
                             maxLength: 1024
                             pattern: ^[^\r\n\x00]*$
@@ -1775,7 +1775,7 @@ spec:
                               - rule: self.matches(r'^[^\r\n\x00]*$')
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of a multi-valued option. The option is written to the file once for each value. Set either value or values.
+                            description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
                             maxItems: 16
                             type: array
                             items:
@@ -1800,12 +1800,12 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods. If omitted, the component starts with 1 Pod, and you or an autoscaler can scale its resource directly. With availability HA, the defaults described in spec.availability apply.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 32
                     image:
-                      description: Container image to run. Must be on the operator's list of allowed images. Defaults to the Kolla image for the OpenStack release, from the registry in the operator's --image-prefix flag.
+                      description: Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -1813,7 +1813,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. OpenStack services default to spec.release. MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
                       type: string
                       enum:
                         - "2025.1"
@@ -1870,7 +1870,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have for the Pods to be scheduled on it. Does not apply to the DaemonSets on compute and network nodes.
+                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.
                       type: object
                       additionalProperties:
                         type: string
@@ -1894,7 +1894,7 @@ spec:
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
                         properties:
                           key:
-                            description: Taint key that the toleration matches. If omitted, operator must be Exists, and the toleration matches all taints.
+                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
                             pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
@@ -1902,13 +1902,13 @@ spec:
                               - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
-                            description: Comparison with the taint value. Equal requires the same value, and Exists matches any value. Defaults to Equal.
+                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
                             type: string
                             enum:
                               - Exists
                               - Equal
                           value:
-                            description: Taint value that the toleration matches. Must be empty if operator is Exists.
+                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
                             maxLength: 63
                             pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
@@ -1957,14 +1957,14 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Policy for the data, passwords and keys of this component when it is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
                         - Delete
                     extraConfig:
                       default: []
-                      description: OpenStack configuration options that override the generated configuration. Options that contain credentials, control access, run code or are managed by the operator are rejected.
+                      description: OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -2016,7 +2016,7 @@ spec:
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
                             description: Name of the configuration option, such as debug.
                           value:
-                            description: Value of the option, on a single line. Set either value or values.
+                            description: Value of the configuration option, on a single line. Set either the `value` field or the `values` field, but not both.
                             type: string
                             maxLength: 1024
                             pattern: ^[^\r\n\x00]*$
@@ -2024,7 +2024,7 @@ spec:
                               - rule: self.matches(r'^[^\r\n\x00]*$')
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of a multi-valued option. The option is written to the file once for each value. Set either value or values.
+                            description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
                             maxItems: 16
                             type: array
                             items:
@@ -2056,12 +2056,12 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods. If omitted, the component starts with 1 Pod, and you or an autoscaler can scale its resource directly. With availability HA, the defaults described in spec.availability apply.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 32
                     image:
-                      description: Container image to run. Must be on the operator's list of allowed images. Defaults to the Kolla image for the OpenStack release, from the registry in the operator's --image-prefix flag.
+                      description: Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -2069,7 +2069,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. OpenStack services default to spec.release. MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
                       type: string
                       enum:
                         - "2025.1"
@@ -2126,7 +2126,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have for the Pods to be scheduled on it. Does not apply to the DaemonSets on compute and network nodes.
+                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.
                       type: object
                       additionalProperties:
                         type: string
@@ -2150,7 +2150,7 @@ spec:
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
                         properties:
                           key:
-                            description: Taint key that the toleration matches. If omitted, operator must be Exists, and the toleration matches all taints.
+                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
                             pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
@@ -2158,13 +2158,13 @@ spec:
                               - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
-                            description: Comparison with the taint value. Equal requires the same value, and Exists matches any value. Defaults to Equal.
+                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
                             type: string
                             enum:
                               - Exists
                               - Equal
                           value:
-                            description: Taint value that the toleration matches. Must be empty if operator is Exists.
+                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
                             maxLength: 63
                             pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
@@ -2213,7 +2213,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Policy for the data, passwords and keys of this component when it is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -2224,7 +2224,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (rabbit://user:password@host:5672/vhost). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. Overrides rabbitmqRef.
+                          description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (rabbit://user:password@host:5672/vhost). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
                           type: string
                           maxLength: 63
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -2263,7 +2263,7 @@ spec:
                           x-kubernetes-int-or-string: true
                     extraConfig:
                       default: []
-                      description: OpenStack configuration options that override the generated configuration. Options that contain credentials, control access, run code or are managed by the operator are rejected.
+                      description: OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -2318,7 +2318,7 @@ spec:
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
                             description: Name of the configuration option, such as debug.
                           value:
-                            description: Value of the option, on a single line. Set either value or values.
+                            description: Value of the configuration option, on a single line. Set either the `value` field or the `values` field, but not both.
                             type: string
                             maxLength: 1024
                             pattern: ^[^\r\n\x00]*$
@@ -2326,7 +2326,7 @@ spec:
                               - rule: self.matches(r'^[^\r\n\x00]*$')
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of a multi-valued option. The option is written to the file once for each value. Set either value or values.
+                            description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
                             maxItems: 16
                             type: array
                             items:
@@ -2341,7 +2341,7 @@ spec:
                           - section
                           - key
                     ovnRef:
-                      description: Name of a standalone OVNNetwork resource to use, in the same namespace. Set either this field or spec.ovnNetwork.
+                      description: Name of an OVNNetwork resource that you created separately in the same namespace. Neutron uses that OVN deployment. Set either this field or spec.ovnNetwork, but not both.
                       type: string
                       maxLength: 32
                       pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
@@ -2372,12 +2372,12 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods. If omitted, the component starts with 1 Pod, and you or an autoscaler can scale its resource directly. With availability HA, the defaults described in spec.availability apply.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.
                       type: integer
                       minimum: 0
                       maximum: 32
                     image:
-                      description: Container image to run. Must be on the operator's list of allowed images. Defaults to the Kolla image for the OpenStack release, from the registry in the operator's --image-prefix flag.
+                      description: Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.
                       type: string
                       maxLength: 255
                       pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -2385,7 +2385,7 @@ spec:
                         - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                           message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                     release:
-                      description: OpenStack release that selects the container images of this component. OpenStack services default to spec.release. MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
+                      description: OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.
                       type: string
                       enum:
                         - "2025.1"
@@ -2442,7 +2442,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                           message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                      description: Labels that a node must have for the Pods to be scheduled on it. Does not apply to the DaemonSets on compute and network nodes.
+                      description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.
                       type: object
                       additionalProperties:
                         type: string
@@ -2466,7 +2466,7 @@ spec:
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
                         properties:
                           key:
-                            description: Taint key that the toleration matches. If omitted, operator must be Exists, and the toleration matches all taints.
+                            description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
                             pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
@@ -2474,13 +2474,13 @@ spec:
                               - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
-                            description: Comparison with the taint value. Equal requires the same value, and Exists matches any value. Defaults to Equal.
+                            description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
                             type: string
                             enum:
                               - Exists
                               - Equal
                           value:
-                            description: Taint value that the toleration matches. Must be empty if operator is Exists.
+                            description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
                             maxLength: 63
                             pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
@@ -2529,7 +2529,7 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                     deletionPolicy:
-                      description: Policy for the data, passwords and keys of this component when it is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy.
+                      description: Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.
                       type: string
                       enum:
                         - Retain
@@ -2540,7 +2540,7 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (rabbit://user:password@host:5672/vhost). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. Overrides rabbitmqRef.
+                          description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (rabbit://user:password@host:5672/vhost). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
                           type: string
                           maxLength: 63
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -2565,7 +2565,7 @@ spec:
                         - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                           message: cellName must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as cell1
                     computeReplicas:
-                      description: Number of simulated compute nodes. Allowed only when virtType is fake. With kvm or qemu, each labeled node runs one nova-compute service instead. Defaults to 1.
+                      description: Number of simulated compute nodes. You can set this field only if virtType is fake. If virtType is kvm or qemu, nova-compute runs on every node that is labeled as a compute node. Defaults to 1.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2582,7 +2582,7 @@ spec:
                           x-kubernetes-int-or-string: true
                     extraConfig:
                       default: []
-                      description: OpenStack configuration options that override the generated configuration. Options that contain credentials, control access, run code or are managed by the operator are rejected.
+                      description: OpenStack configuration options that override the generated configuration. You cannot set options that the operator manages, or options that hold credentials, affect access control or execute code.
                       maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
@@ -2636,7 +2636,7 @@ spec:
                                 message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
                             description: Name of the configuration option, such as debug.
                           value:
-                            description: Value of the option, on a single line. Set either value or values.
+                            description: Value of the configuration option, on a single line. Set either the `value` field or the `values` field, but not both.
                             type: string
                             maxLength: 1024
                             pattern: ^[^\r\n\x00]*$
@@ -2644,7 +2644,7 @@ spec:
                               - rule: self.matches(r'^[^\r\n\x00]*$')
                                 message: each value must be a single line without NUL characters
                           values:
-                            description: Values of a multi-valued option. The option is written to the file once for each value. Set either value or values.
+                            description: Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.
                             maxItems: 16
                             type: array
                             items:
@@ -2660,12 +2660,12 @@ spec:
                           - key
                 deletionPolicy:
                   default: Retain
-                  description: Policy for volumes, databases, passwords and keys when this resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.
+                  description: Whether volumes, databases, passwords and keys are kept when this custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.
                   type: string
                   enum:
                     - Retain
                     - Delete
-              description: Desired state of the OpenStackControlPlane.
+              description: Desired state of the OpenStackControlPlane resource.
               x-kubernetes-validations:
                 - rule: self.region == oldSelf.region
                   message: region must not be changed, because the endpoints in the Keystone catalog are registered in it. Restore the previous value
@@ -2755,11 +2755,11 @@ spec:
                     kind:
                       type: string
                       maxLength: 1024
-                      description: Kind of the object that prevents this resource from being Ready.
+                      description: Kind of the Kubernetes object that prevents this custom resource from being Ready.
                     name:
                       type: string
                       maxLength: 1024
-                      description: Name of the object that prevents this resource from being Ready.
+                      description: Name of the Kubernetes object that prevents this custom resource from being Ready.
                     reason:
                       type: string
                       maxLength: 1024
@@ -2767,7 +2767,7 @@ spec:
                     since:
                       type: string
                       maxLength: 64
-                      description: Time since which this cause has blocked the resource, in RFC 3339 format.
+                      description: Time at which the reported problem began to block this custom resource, in RFC 3339 format.
                     needs:
                       type: string
                       enum:
@@ -2775,12 +2775,12 @@ spec:
                         - Dependency
                         - Retry
                         - UserAction
-                      description: "Requirement for reconciliation to continue. Wait: an operation is in progress. Dependency: another resource must change first. Retry: an operation failed and is retried automatically. UserAction: an administrator must intervene."
-                  description: Object and reason that prevent the resource from being Ready. This is the machine-readable form of waitingFor.
+                      description: "Indicates what must happen before reconciliation can continue. Wait: an operation is in progress. Dependency: another custom resource must change first. Retry: an operation failed and is retried automatically. UserAction: an administrator must intervene."
+                  description: Identifies the Kubernetes object that prevents this custom resource from being Ready, and the reason. This is the machine-readable form of status.waitingFor.
                 outages:
                   type: array
                   maxItems: 20
-                  description: Recent periods in which the resource was not Ready after it had been Ready, oldest first. An entry without endTime is ongoing.
+                  description: Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. An entry without endTime is ongoing.
                   items:
                     type: object
                     properties:
@@ -2811,12 +2811,12 @@ spec:
                       count:
                         type: integer
                         format: int32
-                        description: Number of occurrences. Outages of the same object that recur within 10 minutes are merged into one entry.
+                        description: Number of outages that this entry represents. Outages that the same object causes again within 10 minutes are merged into one entry.
                       remainedAvailable:
                         type: boolean
                         description: Whether the service continued to serve requests throughout the outage.
                 phase:
-                  description: Phase of the initial deployment. It remains Ready even if a component fails later, so use the Ready condition to check current health.
+                  description: "Progress of the initial deployment: Infrastructure (databases and messaging), Identity (Keystone), CoreServices (the other services), then Ready. The phase stays Ready even if a component fails later. To check current health, use the Ready condition."
                   type: string
                   enum:
                     - Infrastructure
@@ -2853,18 +2853,18 @@ spec:
                       kind:
                         type: string
                         maxLength: 64
-                        description: Kind of the component's resource, such as Keystone.
+                        description: Kind of the component's custom resource, such as Keystone.
                       name:
                         type: string
                         maxLength: 64
-                        description: Name of the component's resource.
+                        description: Name of the component's custom resource.
                       ready:
                         type: boolean
                         description: Whether the component is Ready with its latest spec.
                       state:
                         type: string
                         maxLength: 64
-                        description: Current state of the component's state machine.
+                        description: Current reconciliation state of the component, such as Pending, Ready or Degraded.
                       release:
                         description: OpenStack release that the service runs or is being upgraded to.
                         type: string
@@ -2922,15 +2922,15 @@ spec:
                         owner:
                           type: string
                           maxLength: 1024
-                          description: Internal. UID of the resource that last wrote this checkpoint.
+                          description: Internal. UID of the custom resource for which this checkpoint (the record of completed work) was last written.
                         dataID:
                           type: string
                           maxLength: 1024
-                          description: Internal. Identifier of the data that this resource uses. Used to detect a replaced volume.
+                          description: Internal. Identifier of the stored data that this custom resource uses. Used to detect a replaced volume.
                         release:
                           type: string
                           maxLength: 1024
-                          description: Internal. OpenStack release that is recorded for this resource.
+                          description: Internal. OpenStack release that the operator has recorded for this custom resource.
                         jobs:
                           type: object
                           maxProperties: 256
@@ -2980,7 +2980,7 @@ spec:
                     signature:
                       type: string
                       maxLength: 1024
-                      description: Internal. Signature that verifies that the operator wrote the image names in the checkpoint.
+                      description: Internal. Cryptographic signature that proves that the operator, and not another client, wrote the image names in the checkpoint (the record of completed work).
                     history:
                       type: array
                       maxItems: 20
@@ -3004,7 +3004,7 @@ spec:
                             maxLength: 32768
                             description: Internal. Cause of the state transition.
                       description: Internal. Most recent transitions of the state machine.
-                  description: Internal. Persisted state of the state machine. If it is removed, the operator reconstructs it.
+                  description: Internal. Persisted state of the state machine. If this field is removed, the operator reconstructs it.
           required:
             - spec
           x-kubernetes-validations:

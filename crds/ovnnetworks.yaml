@@ -68,7 +68,7 @@ spec:
               type: object
               properties:
                 image:
-                  description: Container image to run. Must be on the operator's list of allowed images. Defaults to the Kolla image for the OpenStack release, from the registry in the operator's --image-prefix flag.
+                  description: Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.
                   type: string
                   maxLength: 255
                   pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -76,7 +76,7 @@ spec:
                     - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                       message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                 release:
-                  description: OpenStack release that selects the container images. If omitted, an existing resource keeps its current release, and a new resource uses the operator's default release (2026.1 unless --release is set).
+                  description: OpenStack release that selects the container images. If omitted, an existing custom resource keeps its current release, and a new one uses the operator's default release (2026.1 unless the operator runs with the --release flag).
                   type: string
                   enum:
                     - "2025.1"
@@ -133,7 +133,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                  description: Labels that a node must have for the Pods to be scheduled on it. Does not apply to the DaemonSets on compute and network nodes.
+                  description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.
                   type: object
                   additionalProperties:
                     type: string
@@ -157,7 +157,7 @@ spec:
                         message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
                     properties:
                       key:
-                        description: Taint key that the toleration matches. If omitted, operator must be Exists, and the toleration matches all taints.
+                        description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                         type: string
                         maxLength: 253
                         pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
@@ -165,13 +165,13 @@ spec:
                           - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                             message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                       operator:
-                        description: Comparison with the taint value. Equal requires the same value, and Exists matches any value. Defaults to Equal.
+                        description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
                         type: string
                         enum:
                           - Exists
                           - Equal
                       value:
-                        description: Taint value that the toleration matches. Must be empty if operator is Exists.
+                        description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                         type: string
                         maxLength: 63
                         pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
@@ -208,13 +208,13 @@ spec:
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                 northboundDBReplicas:
                   default: 1
-                  description: Number of members of the OVN northbound database. More than 1 requires enableRaftClustering. Set to 0 to stop the database and keep its data. Defaults to 1.
+                  description: Number of members of the OVN northbound database. To run more than 1 member, set enableRaftClustering to true. Set to 0 to stop the database and keep its data. Defaults to 1.
                   type: integer
                   minimum: 0
                   maximum: 5
                 southboundDBReplicas:
                   default: 1
-                  description: Number of members of the OVN southbound database. More than 1 requires enableRaftClustering. Set to 0 to stop the database and keep its data. Defaults to 1.
+                  description: Number of members of the OVN southbound database. To run more than 1 member, set enableRaftClustering to true. Set to 0 to stop the database and keep its data. Defaults to 1.
                   type: integer
                   minimum: 0
                   maximum: 5
@@ -250,7 +250,7 @@ spec:
                   description: Whether to run the OVN databases as Raft clusters. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.
                   type: boolean
                 spread:
-                  description: Pod anti-affinity between cluster members. Required schedules each member on a different node. Preferred allows members to share a node if there are too few nodes. Defaults to Required.
+                  description: Pod anti-affinity between the Pods of this cluster. Required schedules each Pod on a different node. Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
                   type: string
                   enum:
                     - Required
@@ -268,7 +268,7 @@ spec:
                       x-kubernetes-int-or-string: true
                 openVSwitchUpdateStrategy:
                   default: RollingUpdate
-                  description: Update strategy of the Open vSwitch Pods. A restart interrupts the network traffic of the instances on the node. With OnDelete, a Pod is updated only when you delete it. Defaults to RollingUpdate.
+                  description: Update strategy of the Open vSwitch Pods. Restarting one of these Pods interrupts the network traffic of the instances on its node. RollingUpdate restarts the Pods automatically. OnDelete updates a Pod only when you delete that Pod. Defaults to RollingUpdate.
                   type: string
                   enum:
                     - RollingUpdate
@@ -286,7 +286,7 @@ spec:
                     - rule: self.matches(r'^(tcp|ssl):[A-Za-z0-9.:-]+$')
                       message: externalNorthboundDB must have the form tcp:HOST:PORT or ssl:HOST:PORT, such as tcp:ovn.example.com:6641
                 networkPolicy:
-                  description: Creates a NetworkPolicy that allows incoming connections only from the clients that need this service. Set to {} to enable it. If omitted, any Pod in the cluster can connect.
+                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from the clients that need this service. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
                   type: object
                   properties:
                     nodeCIDRs:
@@ -302,7 +302,7 @@ spec:
                             message: each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24
                 deletionPolicy:
                   default: Retain
-                  description: Policy for volumes, databases, passwords and keys when this resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.
+                  description: Whether volumes, databases, passwords and keys are kept when this custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.
                   type: string
                   enum:
                     - Retain
@@ -317,7 +317,7 @@ spec:
                 openVSwitchUpdateStrategy: RollingUpdate
                 sharedWithCNI: false
                 deletionPolicy: Retain
-              description: Desired state of the OVNNetwork.
+              description: Desired state of the OVNNetwork resource.
               x-kubernetes-validations:
                 - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                   message: release must match the release in the image tag. Use the same release in both fields, or remove release
@@ -407,11 +407,11 @@ spec:
                     kind:
                       type: string
                       maxLength: 1024
-                      description: Kind of the object that prevents this resource from being Ready.
+                      description: Kind of the Kubernetes object that prevents this custom resource from being Ready.
                     name:
                       type: string
                       maxLength: 1024
-                      description: Name of the object that prevents this resource from being Ready.
+                      description: Name of the Kubernetes object that prevents this custom resource from being Ready.
                     reason:
                       type: string
                       maxLength: 1024
@@ -419,7 +419,7 @@ spec:
                     since:
                       type: string
                       maxLength: 64
-                      description: Time since which this cause has blocked the resource, in RFC 3339 format.
+                      description: Time at which the reported problem began to block this custom resource, in RFC 3339 format.
                     needs:
                       type: string
                       enum:
@@ -427,12 +427,12 @@ spec:
                         - Dependency
                         - Retry
                         - UserAction
-                      description: "Requirement for reconciliation to continue. Wait: an operation is in progress. Dependency: another resource must change first. Retry: an operation failed and is retried automatically. UserAction: an administrator must intervene."
-                  description: Object and reason that prevent the resource from being Ready. This is the machine-readable form of waitingFor.
+                      description: "Indicates what must happen before reconciliation can continue. Wait: an operation is in progress. Dependency: another custom resource must change first. Retry: an operation failed and is retried automatically. UserAction: an administrator must intervene."
+                  description: Identifies the Kubernetes object that prevents this custom resource from being Ready, and the reason. This is the machine-readable form of status.waitingFor.
                 outages:
                   type: array
                   maxItems: 20
-                  description: Recent periods in which the resource was not Ready after it had been Ready, oldest first. An entry without endTime is ongoing.
+                  description: Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. An entry without endTime is ongoing.
                   items:
                     type: object
                     properties:
@@ -463,46 +463,46 @@ spec:
                       count:
                         type: integer
                         format: int32
-                        description: Number of occurrences. Outages of the same object that recur within 10 minutes are merged into one entry.
+                        description: Number of outages that this entry represents. Outages that the same object causes again within 10 minutes are merged into one entry.
                       remainedAvailable:
                         type: boolean
                         description: Whether the service continued to serve requests throughout the outage.
                 northboundDBEndpoint:
-                  description: Connection string of the OVN northbound database, with DNS names.
+                  description: Connection string of the OVN northbound database. The string identifies the servers by DNS name.
                   type: string
                   maxLength: 255
                 southboundDBEndpoint:
-                  description: Connection string of the OVN southbound database, with DNS names.
+                  description: Connection string of the OVN southbound database. The string identifies the servers by DNS name.
                   type: string
                   maxLength: 255
                 northboundDBAddresses:
-                  description: Connection string of the OVN northbound database, with IP addresses, for clients that do not resolve DNS names.
+                  description: Connection string of the OVN northbound database for clients that cannot resolve DNS names. The string identifies the servers by IP address.
                   type: string
                   maxLength: 255
                 southboundDBAddresses:
-                  description: Connection string of the OVN southbound database, with IP addresses, for clients that do not resolve DNS names.
+                  description: Connection string of the OVN southbound database for clients that cannot resolve DNS names. The string identifies the servers by IP address.
                   type: string
                   maxLength: 255
                 dataID:
-                  description: Identifier of the data in the northbound database, derived from the UID of its PersistentVolumeClaim. Neutron uses it to detect that the data was replaced.
+                  description: Identifier of the data in the northbound database, derived from the UID of its PersistentVolumeClaim. Neutron uses this identifier to detect that the data was replaced.
                   type: string
                   maxLength: 64
                 nodes:
                   type: object
-                  description: Readiness of the compute or network nodes that are labeled for this resource.
+                  description: Readiness of the compute or network nodes that a node label assigns to this custom resource.
                   properties:
                     ready:
                       type: integer
                       minimum: -9007199254740991
                       maximum: 9007199254740991
-                      description: Number of labeled nodes that are reachable and ready.
+                      description: Number of compute or network nodes of this custom resource that are reachable and ready.
                     total:
                       type: integer
                       minimum: -9007199254740991
                       maximum: 9007199254740991
-                      description: Total number of labeled nodes, including unreachable nodes.
+                      description: Total number of compute or network nodes of this custom resource, including unreachable nodes.
                     unreachable:
-                      description: Names of the unreachable nodes. Lists at most 64.
+                      description: Names of the unreachable nodes. The list contains at most 64 names.
                       maxItems: 64
                       type: array
                       items:
@@ -555,15 +555,15 @@ spec:
                         owner:
                           type: string
                           maxLength: 1024
-                          description: Internal. UID of the resource that last wrote this checkpoint.
+                          description: Internal. UID of the custom resource for which this checkpoint (the record of completed work) was last written.
                         dataID:
                           type: string
                           maxLength: 1024
-                          description: Internal. Identifier of the data that this resource uses. Used to detect a replaced volume.
+                          description: Internal. Identifier of the stored data that this custom resource uses. Used to detect a replaced volume.
                         release:
                           type: string
                           maxLength: 1024
-                          description: Internal. OpenStack release that is recorded for this resource.
+                          description: Internal. OpenStack release that the operator has recorded for this custom resource.
                         jobs:
                           type: object
                           maxProperties: 256
@@ -613,7 +613,7 @@ spec:
                     signature:
                       type: string
                       maxLength: 1024
-                      description: Internal. Signature that verifies that the operator wrote the image names in the checkpoint.
+                      description: Internal. Cryptographic signature that proves that the operator, and not another client, wrote the image names in the checkpoint (the record of completed work).
                     history:
                       type: array
                       maxItems: 20
@@ -637,7 +637,7 @@ spec:
                             maxLength: 32768
                             description: Internal. Cause of the state transition.
                       description: Internal. Most recent transitions of the state machine.
-                  description: Internal. Persisted state of the state machine. If it is removed, the operator reconstructs it.
+                  description: Internal. Persisted state of the state machine. If this field is removed, the operator reconstructs it.
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 32 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most 32 characters

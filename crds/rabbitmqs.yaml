@@ -74,7 +74,7 @@ spec:
                   minimum: 0
                   maximum: 5
                 image:
-                  description: Container image to run. Must be on the operator's list of allowed images. Defaults to the Kolla image for the OpenStack release, from the registry in the operator's --image-prefix flag.
+                  description: Container image to run. The image must be on the operator's list of allowed images. Defaults to the Kolla image for the selected OpenStack release, pulled from the registry that the operator's --image-prefix flag specifies.
                   type: string
                   maxLength: 255
                   pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
@@ -82,7 +82,7 @@ spec:
                     - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
                       message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
                 release:
-                  description: OpenStack release that selects the container images. If omitted, an existing resource keeps its current release, and a new resource uses the operator's default release (2026.1 unless --release is set).
+                  description: OpenStack release that selects the container images. If omitted, an existing custom resource keeps its current release, and a new one uses the operator's default release (2026.1 unless the operator runs with the --release flag).
                   type: string
                   enum:
                     - "2025.1"
@@ -139,7 +139,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
-                  description: Labels that a node must have for the Pods to be scheduled on it. Does not apply to the DaemonSets on compute and network nodes.
+                  description: Node selector for the Pods. The Pods run only on nodes that have all of these labels. The selector does not apply to the DaemonSets on compute and network nodes.
                   type: object
                   additionalProperties:
                     type: string
@@ -163,7 +163,7 @@ spec:
                         message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
                     properties:
                       key:
-                        description: Taint key that the toleration matches. If omitted, operator must be Exists, and the toleration matches all taints.
+                        description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                         type: string
                         maxLength: 253
                         pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
@@ -171,13 +171,13 @@ spec:
                           - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                             message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                       operator:
-                        description: Comparison with the taint value. Equal requires the same value, and Exists matches any value. Defaults to Equal.
+                        description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
                         type: string
                         enum:
                           - Exists
                           - Equal
                       value:
-                        description: Taint value that the toleration matches. Must be empty if operator is Exists.
+                        description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                         type: string
                         maxLength: 63
                         pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
@@ -238,13 +238,13 @@ spec:
                   description: Whether to run RabbitMQ as a cluster. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.
                   type: boolean
                 spread:
-                  description: Pod anti-affinity between cluster members. Required schedules each member on a different node. Preferred allows members to share a node if there are too few nodes. Defaults to Required.
+                  description: Pod anti-affinity between the Pods of this cluster. Required schedules each Pod on a different node. Preferred allows Pods to share a node if there are too few nodes. Defaults to Required.
                   type: string
                   enum:
                     - Required
                     - Preferred
                 networkPolicy:
-                  description: Creates a NetworkPolicy that allows incoming connections only from the clients that need this service. Set to {} to enable it. If omitted, any Pod in the cluster can connect.
+                  description: If set, the operator creates a NetworkPolicy that allows incoming connections only from the clients that need this service. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.
                   type: object
                   properties:
                     nodeCIDRs:
@@ -259,11 +259,11 @@ spec:
                           - rule: self.matches(r'^[0-9a-f.:]+\/[0-9]{1,3}$')
                             message: each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24
                 leastPrivilege:
-                  description: Whether services can use dedicated RabbitMQ users. If true, the management API serves only TLS, on port 15671. If false, it also serves plain HTTP on port 15672. Defaults to false.
+                  description: Whether each OpenStack service can have its own RabbitMQ user instead of sharing the administrator account. If true, the RabbitMQ management API accepts only TLS connections, on port 15671. If false, the management API also accepts plain HTTP on port 15672. Defaults to false.
                   type: boolean
                 deletionPolicy:
                   default: Retain
-                  description: Policy for volumes, databases, passwords and keys when this resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.
+                  description: Whether volumes, databases, passwords and keys are kept when this custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.
                   type: string
                   enum:
                     - Retain
@@ -274,7 +274,7 @@ spec:
                   size: 10Gi
                 clusterEnabled: false
                 deletionPolicy: Retain
-              description: Desired state of the RabbitMQ.
+              description: Desired state of the RabbitMQ resource.
               x-kubernetes-validations:
                 - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                   message: release must match the release in the image tag. Use the same release in both fields, or remove release
@@ -358,11 +358,11 @@ spec:
                     kind:
                       type: string
                       maxLength: 1024
-                      description: Kind of the object that prevents this resource from being Ready.
+                      description: Kind of the Kubernetes object that prevents this custom resource from being Ready.
                     name:
                       type: string
                       maxLength: 1024
-                      description: Name of the object that prevents this resource from being Ready.
+                      description: Name of the Kubernetes object that prevents this custom resource from being Ready.
                     reason:
                       type: string
                       maxLength: 1024
@@ -370,7 +370,7 @@ spec:
                     since:
                       type: string
                       maxLength: 64
-                      description: Time since which this cause has blocked the resource, in RFC 3339 format.
+                      description: Time at which the reported problem began to block this custom resource, in RFC 3339 format.
                     needs:
                       type: string
                       enum:
@@ -378,12 +378,12 @@ spec:
                         - Dependency
                         - Retry
                         - UserAction
-                      description: "Requirement for reconciliation to continue. Wait: an operation is in progress. Dependency: another resource must change first. Retry: an operation failed and is retried automatically. UserAction: an administrator must intervene."
-                  description: Object and reason that prevent the resource from being Ready. This is the machine-readable form of waitingFor.
+                      description: "Indicates what must happen before reconciliation can continue. Wait: an operation is in progress. Dependency: another custom resource must change first. Retry: an operation failed and is retried automatically. UserAction: an administrator must intervene."
+                  description: Identifies the Kubernetes object that prevents this custom resource from being Ready, and the reason. This is the machine-readable form of status.waitingFor.
                 outages:
                   type: array
                   maxItems: 20
-                  description: Recent periods in which the resource was not Ready after it had been Ready, oldest first. An entry without endTime is ongoing.
+                  description: Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. An entry without endTime is ongoing.
                   items:
                     type: object
                     properties:
@@ -414,22 +414,22 @@ spec:
                       count:
                         type: integer
                         format: int32
-                        description: Number of occurrences. Outages of the same object that recur within 10 minutes are merged into one entry.
+                        description: Number of outages that this entry represents. Outages that the same object causes again within 10 minutes are merged into one entry.
                       remainedAvailable:
                         type: boolean
                         description: Whether the service continued to serve requests throughout the outage.
                 dataID:
-                  description: Identifier of the RabbitMQ volumes, set only when leastPrivilege is true. It changes when a volume is replaced, so that services recreate their RabbitMQ users.
+                  description: Identifier that changes when a RabbitMQ volume is replaced. After a change, the OpenStack services recreate their RabbitMQ users. Present only if spec.leastPrivilege is true.
                   type: string
                   maxLength: 64
                 replicas:
                   type: integer
                   format: int32
-                  description: Desired number of Pods of the main workload. Used by the scale subresource.
+                  description: Desired number of Pods in the main Deployment or StatefulSet of this custom resource. The scale subresource reports this value.
                 selector:
                   type: string
                   maxLength: 1024
-                  description: Label selector for the Pods of the main workload. Used by the scale subresource and the HorizontalPodAutoscaler.
+                  description: Label selector for the Pods in the main Deployment or StatefulSet of this custom resource. A HorizontalPodAutoscaler reads this selector through the scale subresource.
                 machine:
                   type: object
                   properties:
@@ -474,15 +474,15 @@ spec:
                         owner:
                           type: string
                           maxLength: 1024
-                          description: Internal. UID of the resource that last wrote this checkpoint.
+                          description: Internal. UID of the custom resource for which this checkpoint (the record of completed work) was last written.
                         dataID:
                           type: string
                           maxLength: 1024
-                          description: Internal. Identifier of the data that this resource uses. Used to detect a replaced volume.
+                          description: Internal. Identifier of the stored data that this custom resource uses. Used to detect a replaced volume.
                         release:
                           type: string
                           maxLength: 1024
-                          description: Internal. OpenStack release that is recorded for this resource.
+                          description: Internal. OpenStack release that the operator has recorded for this custom resource.
                         jobs:
                           type: object
                           maxProperties: 256
@@ -532,7 +532,7 @@ spec:
                     signature:
                       type: string
                       maxLength: 1024
-                      description: Internal. Signature that verifies that the operator wrote the image names in the checkpoint.
+                      description: Internal. Cryptographic signature that proves that the operator, and not another client, wrote the image names in the checkpoint (the record of completed work).
                     history:
                       type: array
                       maxItems: 20
@@ -556,7 +556,7 @@ spec:
                             maxLength: 32768
                             description: Internal. Cause of the state transition.
                       description: Internal. Most recent transitions of the state machine.
-                  description: Internal. Persisted state of the state machine. If it is removed, the operator reconstructs it.
+                  description: Internal. Persisted state of the state machine. If this field is removed, the operator reconstructs it.
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 32 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most 32 characters
