@@ -474,7 +474,7 @@ spec:
                           failures:
                             type: integer
                             format: int32
-                            description: Internal. Number of times that the Job failed with these inputs.
+                            description: Internal. Number of times that the Job has failed since its image or configuration last changed.
                       description: Internal. Failed attempts of each Job. Used to calculate the retry delay.
                     checkpoint:
                       type: object

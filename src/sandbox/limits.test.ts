@@ -20,7 +20,7 @@ const refused: readonly [what: string, type: ResourceType, ...objects: KubeObjec
     deployment('a', { minReadySeconds: 5 }),
   ],
   [
-    'StatefulSets with `Parallel` Pod management and rolling updates, a `partition`, custom `ordinals`, or automatic PVC deletion',
+    'StatefulSets that use any of the following: rolling updates combined with `Parallel` Pod management, a `partition`, custom `ordinals`, or automatic PVC deletion',
     Builtin.StatefulSet,
     statefulSet('a', { podManagementPolicy: 'Parallel' }),
     statefulSet('a', { updateStrategy: { rollingUpdate: { partition: 1 } } }),

@@ -83,7 +83,7 @@ export function leftText(left: readonly KubeObject[] | undefined, namespace: str
   ]);
   const where = namespace === undefined ? '-n NAMESPACE' : `-n ${namespace}`;
   const kinds = [...new Set(left.map(({ kind }) => kind.toLowerCase()))].join(',');
-  return `The following objects were retained. If you recreate a deleted custom resource with the same kind and name, it reuses its objects.\n${table(rows)}To permanently delete all of them and their data, run: kubectl delete ${where} ${kinds} -l ${Label.managedBy}=${MANAGED_BY}\nTo delete only the unused objects of one custom resource, run: kubectl openstack retained ${where} --delete KIND/NAME\n`;
+  return `The following objects were retained. If you recreate a deleted custom resource with the same kind and name, the operator reuses the objects that belonged to it.\n${table(rows)}To permanently delete all retained objects and their data, run: kubectl delete ${where} ${kinds} -l ${Label.managedBy}=${MANAGED_BY}\nTo delete only the retained objects of one custom resource, run: kubectl openstack retained ${where} --delete KIND/NAME\n`;
 }
 
 /** How the operator goes, and when its definitions may. */

@@ -67,7 +67,7 @@ const outage = object({
 
 const attempt = object({
   key: internal(string(JOB_INPUT), 'Inputs of the Job that failed. The failure count restarts when they change.'),
-  failures: integer('Internal. Number of times that the Job failed with these inputs.'),
+  failures: integer('Internal. Number of times that the Job has failed since its image or configuration last changed.'),
 });
 
 const checkpoint = object({
