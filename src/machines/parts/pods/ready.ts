@@ -32,9 +32,28 @@ if uwsgi and uwsgi.opt['module'].decode().split(':')[0] not in sys.modules:
     raise ImportError('The WSGI application failed to load. See the previous error.')
 `;
 
+/**
+ * Loads the policy before the process accepts requests. These services otherwise load it during the first request, without a
+ * lock, so a concurrent request can see an incomplete policy and be denied. Neutron and Placement load theirs at startup.
+ */
+const loadPolicy = `
+service = uwsgi.opt['module'].decode().split('.')[0] if uwsgi else None
+if service == 'keystone':
+    from keystone.common.rbac_enforcer.enforcer import RBACEnforcer
+    enforcer = RBACEnforcer()._enforcer
+    enforcer.suppress_deprecation_warnings = True
+    enforcer.load_rules()
+elif service == 'nova':
+    from nova import policy
+    policy.init()
+elif service == 'barbican':
+    from barbican.common import policy
+    policy.init()
+`;
+
 /** A WSGI application, in Python: answers 204 while the database does, and tells the log when that changes. */
 export const readyScript = <Spec>(scope: Scope<Spec>, { conf, section = 'database' }: Asking): string => `import sys
-${guard}
+${guard}${loadPolicy}
 from oslo_config import cfg
 import sqlalchemy
 
