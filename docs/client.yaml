@@ -1,4 +1,4 @@
-# The openstack client, for the cloud `cloud`: docs/tutorials/launch-an-instance.md tells how it gets its clouds.yaml
+# A Pod with the OpenStack client for the control plane `cloud`. To create its clouds.yaml, see docs/tutorials/launch-an-instance.md
 apiVersion: v1
 kind: Pod
 metadata:

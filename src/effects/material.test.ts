@@ -111,7 +111,7 @@ describe('fernet keys', () => {
     });
   });
 
-  it('are staged anew where the staged one is missing, without a primary from nowhere', async () => {
+  it('get a new staged key, but no new primary key, if the staged key is missing', async () => {
     expect(Object.keys(await rotated(fernet(3), { '1': 'a' }, seeded(1)))).toEqual(['0']);
   });
 });

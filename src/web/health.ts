@@ -1,4 +1,4 @@
-/** How a resource stands; each has a glyph, a word and a border of its own, so that none is told by its colour alone. */
+/** The health values of a resource. Each has its own icon, label and border, so the UI does not rely on color alone. */
 export const healthValues = ['active', 'done', 'waiting', 'failed', 'actionRequired', 'unknown', 'paused'] as const;
 export type Health = (typeof healthValues)[number];
 

@@ -8,7 +8,7 @@ interface Explanation {
 }
 
 const operator = 'Deployment/openstack-operator';
-/** They need root on nodes, and run only where two people said so (docs/adr/0011-limit-operator-permissions.md). */
+/** Privileged Pods, which both the operator and the namespace must allow (docs/adr/0011-limit-operator-permissions.md). */
 const onNodes = [
   'DaemonSet/cloud-neutron-metadata-agent',
   'DaemonSet/cloud-nova-compute',

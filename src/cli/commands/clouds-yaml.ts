@@ -59,7 +59,7 @@ async function cloudsYaml(context: CommandContext, isInternal: boolean): Promise
   const publicUrl = isInternal ? undefined : status.publicEndpoint;
   const url = publicUrl ?? status.apiEndpoint;
   const cloud = owner?.name ?? name;
-  // Of its own authority nobody else knows.
+  // Clients do not trust the CA of the in-cluster endpoint by default, so the file must name a CA bundle.
   const isOwn = publicUrl === undefined && url.startsWith('https:');
   const login = {
     auth: { auth_url: url, ...admin, password },

@@ -8,7 +8,7 @@ export const Annotation = {
   retry: `${GROUP}/retry`,
   rotate: `${GROUP}/rotate`,
   acceptData: `${GROUP}/accept-data`,
-  /** On a MariaDB: the UUID of an earlier Galera cluster. Members may overwrite their copies of its data. */
+  /** On a MariaDB: a Galera cluster UUID. A member whose data has this UUID may discard it to join the running cluster. */
   discardClusterData: `${GROUP}/discard-cluster-data`,
   /** On a MariaDB: when all its databases were last copied (RFC 3339), by who copied them. */
   backedUpAt: `${GROUP}/backed-up-at`,

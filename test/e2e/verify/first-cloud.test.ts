@@ -12,7 +12,7 @@ beforeAll(async () => {
 });
 afterAll(() => reader?.leave());
 
-it('from nothing to a cloud that is verified, used, broken, mended and taken away, by the lines of four pages', async ({
+it('the documented commands install, verify, use, diagnose, repair and delete a control plane', async ({
   onTestFailed,
 }) => {
   onTestFailed(async () => console.log(await dump(['openstack'])), 120_000);

@@ -1,6 +1,6 @@
 /**
- * What `verify` runs beside the cloud, in Python, as one of its users would: a line for each step, `{step, ok, seconds,
- * message}`. It takes away what it has made however it ends, and what an earlier run had no time to.
+ * The Python script of the `verify` Job. It prints one JSON line for each step: `{step, ok, seconds, message}`.
+ * Before it exits, it deletes the OpenStack resources that it created and those that earlier runs left behind.
  */
 export const verifyProgram = `import hashlib, json, os, re, signal, sys, time
 import openstack

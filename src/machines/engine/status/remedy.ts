@@ -1,6 +1,6 @@
 /** What to do about a reason. */
 export interface Remedy {
-  /** Only a person can mend it, whatever else the status says. */
+  /** The reason always requires user action, even if the resource is not Stalled. */
   readonly isForPeople?: true;
   /** In one sentence. */
   readonly about: string;
