@@ -9,52 +9,62 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { systemClock as clock } from '../src/runtime/system.ts';
-import { versionOf } from '../test/operator-upgrade/version.ts';
-import { inputs } from './inputs.ts';
-import { makeNamespace, onCluster, readyIn, wait, Watched, write } from './place.ts';
+import { checkOutOperatorVersion } from '../test/operator-upgrade/version.ts';
+import { loadProfiles } from './inputs.ts';
+import {
+  createSimulatedNamespace,
+  withBenchCluster,
+  measureSecondsToReady,
+  sleep,
+  MonitoredOperator,
+  startLoadWriter,
+} from './place.ts';
 
 const { values } = parseArgs({ options: { before: { type: 'string' }, only: { type: 'string' } } });
 
 const versions = [
-  ...(values.before === undefined ? [] : [versionOf(values.before, `before (${values.before})`)]),
+  ...(values.before === undefined ? [] : [checkOutOperatorVersion(values.before, `before (${values.before})`)]),
   { name: 'this version', folder: join(import.meta.dirname, '..') },
 ];
 // As the image has it.
 for (const { folder } of versions)
   execFileSync(process.execPath, ['scripts/build.ts'], { cwd: folder, stdio: 'ignore' });
 
-for (const name of Object.keys(inputs)) if (values.only === undefined || values.only === name) await tryInput(name);
-if (values.only === undefined || values.only === 'connections') await tryConnections();
+for (const name of Object.keys(loadProfiles))
+  if (values.only === undefined || values.only === name) await measureProfile(name);
+if (values.only === undefined || values.only === 'connections') await measureIdleConnections();
 
-async function tryInput(name: string): Promise<void> {
-  console.log(`\n${inputs[name]!.count} ${inputs[name]!.what}`);
+async function measureProfile(name: string): Promise<void> {
+  console.log(`\n${loadProfiles[name]!.count} ${loadProfiles[name]!.description}`);
   for (const version of versions) {
-    await onCluster(async (place) => {
-      const operator = new Watched(version.folder);
+    await withBenchCluster(async (harness) => {
+      const operator = new MonitoredOperator(version.folder);
       await operator.start();
-      await makeNamespace(place, 'one');
-      const begun = clock.monotonic();
-      await write(place, name, 'one', 'all').ended;
-      const madeIn = secondsSince(begun);
-      await wait(10_000);
-      console.log(`  ${version.name}: made in ${madeIn}; ${operator.told()}`);
+      await createSimulatedNamespace(harness, 'one');
+      const startedAt = clock.monotonic();
+      await startLoadWriter(harness, name, 'one', 'all').exited;
+      const creationTime = secondsSince(startedAt);
+      await sleep(10_000);
+      console.log(`  ${version.name}: made in ${creationTime}; ${operator.formatMemoryReport()}`);
       await operator.stop();
-      const again = clock.monotonic();
+      const restartedAt = clock.monotonic();
       await operator.start();
-      const upAfter = operator.ended === undefined ? secondsSince(again) : 'never';
-      const cloud = await readyIn(place, operator, 'another');
-      const ready = Number.isFinite(cloud) ? `Ready after ${cloud.toFixed(1)} s` : 'never Ready';
-      console.log(`    started again: up after ${upAfter}, another cloud ${ready}; ${operator.told()}`);
+      const startupTime = operator.exitReason === undefined ? secondsSince(restartedAt) : 'never';
+      const readySeconds = await measureSecondsToReady(harness, operator, 'another');
+      const ready = Number.isFinite(readySeconds) ? `Ready after ${readySeconds.toFixed(1)} s` : 'never Ready';
+      console.log(
+        `    started again: up after ${startupTime}, another cloud ${ready}; ${operator.formatMemoryReport()}`,
+      );
       await operator.stop();
     });
   }
 }
 
-async function tryConnections(): Promise<void> {
+async function measureIdleConnections(): Promise<void> {
   console.log('\n10,000 connections to the port of the metrics that say half a request');
   for (const version of versions) {
-    await onCluster(async () => {
-      const operator = new Watched(version.folder);
+    await withBenchCluster(async () => {
+      const operator = new MonitoredOperator(version.folder);
       await operator.start();
       const sockets: Socket[] = [];
       for (let index = 0; index < 10_000; index++) {
@@ -62,20 +72,20 @@ async function tryConnections(): Promise<void> {
         socket.on('error', () => {});
         socket.write('GET /metrics HTTP/1.1\r\nHost: x\r\nA: ');
         sockets.push(socket);
-        if (index % 100 === 0) await wait(5);
+        if (index % 100 === 0) await sleep(5);
       }
-      await wait(5_000);
+      await sleep(5_000);
       const health = await fetch(`${operator.url}/healthz`, { signal: AbortSignal.timeout(5_000) }).then(
         ({ status }) => String(status),
         () => 'no answer',
       );
-      console.log(`  ${version.name}: /healthz ${health}; ${operator.told()}`);
+      console.log(`  ${version.name}: /healthz ${health}; ${operator.formatMemoryReport()}`);
       for (const socket of sockets) socket.destroy();
       await operator.stop();
     });
   }
 }
 
-function secondsSince(begun: number): string {
-  return `${((clock.monotonic() - begun) / 1000).toFixed(1)} s`;
+function secondsSince(startedAt: number): string {
+  return `${((clock.monotonic() - startedAt) / 1000).toFixed(1)} s`;
 }

@@ -7,10 +7,20 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { openStackControlPlane } from '../src/machines/openstackcontrolplane.ts';
 import { systemClock as clock } from '../src/runtime/system.ts';
-import { isWrite, OperatorProcess, requests } from '../test/api-server/operator.ts';
-import { cpuSeconds } from './cpu.ts';
-import { shareOf, tellShare } from './share.ts';
-import { asInstalled, bringUp, build, idle, makeNamespace, onCluster, synced, wait, type Place } from './place.ts';
+import { isWriteRequest, OperatorProcess, readOperatorRequests } from '../test/api-server/operator.ts';
+import { readCpuSeconds } from './cpu.ts';
+import { measureOperatorLatency, formatOperatorLatency } from './share.ts';
+import {
+  productionNodeArgs,
+  createAndWaitForReady,
+  buildOperatorBundle,
+  waitForOperatorIdle,
+  createSimulatedNamespace,
+  withBenchCluster,
+  waitForCacheSync,
+  sleep,
+  type BenchHarness,
+} from './place.ts';
 
 const { values } = parseArgs({
   options: {
@@ -36,24 +46,30 @@ const jobs = [
   'online-migrations',
 ];
 /** Infrastructure; Keystone's three Jobs and its API; Nova's databases, schema, cell, APIs, compute, mapping. */
-const chain = 3 + (4 + 4 + 3 + 4) + (4 + 4 + 4 + 3 + 3 + 4);
-const realistic = {
+const criticalPathSeconds = 3 + (4 + 4 + 3 + 4) + (4 + 4 + 4 + 3 + 3 + 4);
+const realisticDelays = {
   'sim/ready-delay': '3s',
   'sim/run-time': '4s',
   ...Object.fromEntries(jobs.map((job) => [`${job}.sim/ready-delay`, '0s'])),
 };
 
-build(values.of);
-const operator = new OperatorProcess(asInstalled(values.of, ...values.flag));
+buildOperatorBundle(values.of);
+const operator = new OperatorProcess(productionNodeArgs(values.of, ...values.flag));
 
-await onCluster(
-  async (place) => {
+await withBenchCluster(
+  async (harness) => {
     try {
       for (let run = 1; run <= Number(values.runs); run++) {
-        await one(place, `instant-${run}`, {}, 'instant Jobs and Pods', 0);
-        await one(place, `slow-${run}`, realistic, `Jobs of 4 s, Pods of 3 s (a chain of ${chain} s)`, chain);
+        await measureSingleDeployment(harness, `instant-${run}`, {}, 'instant Jobs and Pods', 0);
+        await measureSingleDeployment(
+          harness,
+          `slow-${run}`,
+          realisticDelays,
+          `Jobs of 4 s, Pods of 3 s (a chain of ${criticalPathSeconds} s)`,
+          criticalPathSeconds,
+        );
       }
-      if (Number(values.clouds) > 0) await many(place, Number(values.clouds));
+      if (Number(values.clouds) > 0) await measureConcurrentDeployments(harness, Number(values.clouds));
     } finally {
       await operator.stop();
     }
@@ -62,36 +78,39 @@ await onCluster(
 );
 
 /** A process that has compiled nothing yet, and has looked at what there is. */
-async function anew(): Promise<void> {
+async function restartOperator(): Promise<void> {
   await operator.stop();
   await operator.start();
-  await synced(operator);
-  await idle(operator);
+  await waitForCacheSync(operator);
+  await waitForOperatorIdle(operator);
 }
 
-async function one(
-  place: Place,
+async function measureSingleDeployment(
+  harness: BenchHarness,
   namespace: string,
   delays: Record<string, string>,
-  what: string,
-  waits: number,
+  description: string,
+  simulatedWaitSeconds: number,
 ): Promise<void> {
-  await anew();
-  await makeNamespace(place, namespace, delays);
-  const [cpu, begun] = [cpuSeconds(operator.pid), clock.monotonic()];
-  await apply(place, [namespace]);
-  const seconds = (clock.monotonic() - begun) / 1000;
-  await wait(1500);
-  const made = requests().filter((request) => request.namespace === namespace);
-  const beyond = waits === 0 ? '' : `, ${(seconds - waits).toFixed(2)} s beyond the chain (budget < 1)`;
+  await restartOperator();
+  await createSimulatedNamespace(harness, namespace, delays);
+  const [cpu, startedAt] = [readCpuSeconds(operator.pid), clock.monotonic()];
+  await deployControlPlanes(harness, [namespace]);
+  const seconds = (clock.monotonic() - startedAt) / 1000;
+  await sleep(1500);
+  const namespaceRequests = readOperatorRequests().filter((request) => request.namespace === namespace);
+  const overhead =
+    simulatedWaitSeconds === 0
+      ? ''
+      : `, ${(seconds - simulatedWaitSeconds).toFixed(2)} s beyond the chain (budget < 1)`;
   console.log(
-    `${what}: ${seconds.toFixed(2)} s${waits === 0 ? ' (budget 3)' : ''}${beyond}; ${made.length} requests (budget 250), ` +
-      `${made.filter(isWrite).length} writes, ${made.filter(({ code }) => code >= 400).length} refused; ` +
-      `${(cpuSeconds(operator.pid) - cpu).toFixed(2)} CPU-s of the operator`,
+    `${description}: ${seconds.toFixed(2)} s${simulatedWaitSeconds === 0 ? ' (budget 3)' : ''}${overhead}; ${namespaceRequests.length} requests (budget 250), ` +
+      `${namespaceRequests.filter(isWriteRequest).length} writes, ${namespaceRequests.filter(({ code }) => code >= 400).length} refused; ` +
+      `${(readCpuSeconds(operator.pid) - cpu).toFixed(2)} CPU-s of the operator`,
   );
-  console.log(`  ${tellShare(shareOf(place.cluster.auditLog, namespace))}`);
+  console.log(`  ${formatOperatorLatency(measureOperatorLatency(harness.cluster.auditLog, namespace))}`);
   const counts = new Map<string, number>();
-  for (const { verb, resource, subresource } of made) {
+  for (const { verb, resource, subresource } of namespaceRequests) {
     const name = `${verb} ${resource}${subresource === '' ? '' : `/${subresource}`}`;
     counts.set(name, (counts.get(name) ?? 0) + 1);
   }
@@ -103,36 +122,44 @@ async function one(
   );
 }
 
-async function many(place: Place, count: number): Promise<void> {
+async function measureConcurrentDeployments(harness: BenchHarness, count: number): Promise<void> {
   const namespaces = Array.from({ length: count }, (_, index) => `many-${index + 1}`);
-  await anew();
-  for (const namespace of namespaces) await makeNamespace(place, namespace);
-  const others = ['kube-apiserver', 'etcd', 'kube-controller-manager', 'kube-scheduler', 'kwok'].map((name) => {
-    const pid = parseInt(readFileSync(join(place.cluster.dir, 'run', `${name}.pid`), 'utf8'), 10);
-    return { name, pid, cpu: cpuSeconds(pid) };
-  });
-  const each = (pid: number, from: number): string => ((cpuSeconds(pid) - from) / count).toFixed(2);
-  const [cpu, begun] = [cpuSeconds(operator.pid), clock.monotonic()];
-  await apply(place, namespaces);
-  const seconds = (clock.monotonic() - begun) / 1000;
+  await restartOperator();
+  for (const namespace of namespaces) await createSimulatedNamespace(harness, namespace);
+  const kubernetesProcesses = ['kube-apiserver', 'etcd', 'kube-controller-manager', 'kube-scheduler', 'kwok'].map(
+    (name) => {
+      const pid = parseInt(readFileSync(join(harness.cluster.dir, 'run', `${name}.pid`), 'utf8'), 10);
+      return { name, pid, cpu: readCpuSeconds(pid) };
+    },
+  );
+  const cpuPerControlPlane = (pid: number, from: number): string => ((readCpuSeconds(pid) - from) / count).toFixed(2);
+  const [cpu, startedAt] = [readCpuSeconds(operator.pid), clock.monotonic()];
+  await deployControlPlanes(harness, namespaces);
+  const seconds = (clock.monotonic() - startedAt) / 1000;
   console.log(
     `${count} control planes in ${count} namespaces: all Ready after ${seconds.toFixed(1)} s, ` +
-      `${each(operator.pid, cpu)} CPU-s each (budget 0.6); resident ${operator.residentMiB().toFixed(0)} MiB`,
+      `${cpuPerControlPlane(operator.pid, cpu)} CPU-s each (budget 0.6); resident ${operator.residentMiB().toFixed(0)} MiB`,
   );
-  const spent = others.map(({ name, pid, cpu: from }) => ({ name, cost: each(pid, from) }));
-  const together = spent.reduce((sum, { cost }) => sum + Number(cost), 0).toFixed(2);
-  console.log(`  CPU-s each of ${spent.map(({ name, cost }) => `${name} ${cost}`).join(', ')}: ${together} together`);
-  console.log(`  ${fairness(place)}`);
+  const cpuCosts = kubernetesProcesses.map(({ name, pid, cpu: from }) => ({
+    name,
+    cost: cpuPerControlPlane(pid, from),
+  }));
+  const totalCpu = cpuCosts.reduce((sum, { cost }) => sum + Number(cost), 0).toFixed(2);
+  console.log(
+    `  CPU-s each of ${cpuCosts.map(({ name, cost }) => `${name} ${cost}`).join(', ')}: ${totalCpu} together`,
+  );
+  console.log(`  ${formatFlowControlStats(harness)}`);
   // What is only told in other words follows within a second or two.
-  for (let seen = -1; seen !== requests().length; await wait(2500)) seen = requests().length;
-  const before = requests().length;
-  await anew();
-  console.log(`started again: ${requests().slice(before).filter(isWrite).length} writes (budget 0)`);
+  for (let requestCount = -1; requestCount !== readOperatorRequests().length; await sleep(2500))
+    requestCount = readOperatorRequests().length;
+  const before = readOperatorRequests().length;
+  await restartOperator();
+  console.log(`started again: ${readOperatorRequests().slice(before).filter(isWriteRequest).length} writes (budget 0)`);
 }
 
 /** What API Priority and Fairness did with the requests of service accounts, of which the operator's is the only one here. */
-function fairness({ cluster }: Place): string {
-  const lines = cluster.ask('get', '--raw', '/metrics').split('\n');
+function formatFlowControlStats({ cluster }: BenchHarness): string {
+  const lines = cluster.runKubectl('get', '--raw', '/metrics').split('\n');
   const [dispatched, rejected, waited] = [
     'dispatched_requests_total',
     'rejected_requests_total',
@@ -145,9 +172,9 @@ function fairness({ cluster }: Place): string {
   return `Priority and Fairness: ${dispatched} dispatched, ${rejected} rejected, ${waited?.toFixed(2)} s in queues`;
 }
 
-function apply(place: Place, namespaces: readonly string[]): Promise<void> {
+function deployControlPlanes(harness: BenchHarness, namespaces: readonly string[]): Promise<void> {
   const { availability } = values;
   const spec = { availability, ovnNetwork: {}, nova: { virtType: 'fake' }, ...(JSON.parse(values.spec) as object) };
-  const clouds = namespaces.map((namespace) => ({ metadata: { namespace, name: 'cloud' }, spec }));
-  return bringUp(place, openStackControlPlane.type, clouds);
+  const controlPlanes = namespaces.map((namespace) => ({ metadata: { namespace, name: 'cloud' }, spec }));
+  return createAndWaitForReady(harness, openStackControlPlane.type, controlPlanes);
 }

@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { versionOf } from '../test/operator-upgrade/version.ts';
+import { checkOutOperatorVersion } from '../test/operator-upgrade/version.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -18,17 +18,17 @@ const { values, positionals } = parseArgs({
 });
 if (positionals.length < 2) throw new Error('name two commits at least, the one to compare with first');
 
-interface Bench {
+interface Benchmark {
   /** For Node, to measure the tree in this folder. */
   readonly args: (folder: string) => string[];
   /** Figure → what it is printed in. */
-  readonly figures: Readonly<Record<string, RegExp>>;
+  readonly metrics: Readonly<Record<string, RegExp>>;
 }
 
-const benches: Readonly<Record<string, Bench>> = {
+const benchmarks: Readonly<Record<string, Benchmark>> = {
   api: {
     args: (folder) => ['bench/cloud.ts', '--runs', '1', '--clouds', values.clouds, '--of', folder],
-    figures: {
+    metrics: {
       'one cloud, instant: s': /^instant Jobs and Pods: ([\d.]+) s/m,
       'one cloud: requests': /^instant Jobs and Pods: .*?; (\d+) requests/m,
       'one cloud, instant: CPU-s': /^instant Jobs and Pods: .*?([\d.]+) CPU-s of the operator/m,
@@ -44,50 +44,51 @@ const benches: Readonly<Record<string, Bench>> = {
   },
   sandbox: {
     args: (folder) => [join(folder, 'src/main.ts'), '--sandbox', '--once'],
-    figures: { 's until all is Ready': /([\d.]+) s {2}all \d+ resources are Ready/ },
+    metrics: { 's until all is Ready': /([\d.]+) s {2}all \d+ resources are Ready/ },
   },
   node: {
     args: (folder) => ['bench/node.ts', '--of', folder],
-    figures: {
+    metrics: {
       's until the infrastructure is Ready': /^the cloud .*?InfrastructureReady ([\d.]+)/m,
       's until Keystone is': /^the cloud .*?IdentityReady ([\d.]+)/m,
       's until all is': /is Ready after ([\d.]+) s/,
     },
   },
 };
-const bench = benches[values.on];
-if (bench === undefined) throw new Error(`--on is one of ${Object.keys(benches).join(', ')}`);
-const { figures } = bench;
+const benchmark = benchmarks[values.on];
+if (benchmark === undefined) throw new Error(`--on is one of ${Object.keys(benchmarks).join(', ')}`);
+const { metrics } = benchmark;
 
 const versions = positionals.map((rev) => {
   const commit = execFileSync('git', ['rev-parse', `${rev}^{commit}`], { encoding: 'utf8' }).trim();
-  return { rev, ...versionOf(commit, rev), seen: new Map<string, number[]>() };
+  return { rev, ...checkOutOperatorVersion(commit, rev), samples: new Map<string, number[]>() };
 });
 for (let round = 1; round <= Number(values.rounds); round++) {
-  for (const { rev, folder, seen } of versions) {
-    const said = execFileSync(process.execPath, bench.args(folder), { encoding: 'utf8', maxBuffer: 2 ** 26 });
-    for (const [figure, form] of Object.entries(figures)) {
-      const found = Number(form.exec(said)?.[1]);
-      if (Number.isNaN(found)) throw new Error(`${rev} does not say '${figure}':\n${said}`);
-      seen.set(figure, [...(seen.get(figure) ?? []), found]);
+  for (const { rev, folder, samples } of versions) {
+    const output = execFileSync(process.execPath, benchmark.args(folder), { encoding: 'utf8', maxBuffer: 2 ** 26 });
+    for (const [metric, pattern] of Object.entries(metrics)) {
+      const value = Number(pattern.exec(output)?.[1]);
+      if (Number.isNaN(value)) throw new Error(`${rev} does not say '${metric}':\n${output}`);
+      samples.set(metric, [...(samples.get(metric) ?? []), value]);
     }
     console.log(
-      `round ${round}, ${rev}: ${Object.keys(figures)
-        .map((name) => seen.get(name)?.at(-1))
+      `round ${round}, ${rev}: ${Object.keys(metrics)
+        .map((name) => samples.get(name)?.at(-1))
         .join(', ')}`,
     );
   }
 }
 
-const middle = (all: readonly number[]): number => all.toSorted((a, b) => a - b)[Math.floor(all.length / 2)] ?? NaN;
+const median = (measurements: readonly number[]): number =>
+  measurements.toSorted((a, b) => a - b)[Math.floor(measurements.length / 2)] ?? NaN;
 const [base] = versions;
 console.log(`\nmiddle (least–most) × ${base?.rev ?? ''}`);
-for (const figure of Object.keys(figures)) {
-  const first = middle(base?.seen.get(figure) ?? []);
-  const cells = versions.map(({ rev, seen }) => {
-    const all = seen.get(figure) ?? [];
-    const ratio = first === 0 ? '–' : (middle(all) / first).toFixed(2);
-    return `${rev} ${middle(all)} (${Math.min(...all)}–${Math.max(...all)}) × ${ratio}`;
+for (const metric of Object.keys(metrics)) {
+  const baseline = median(base?.samples.get(metric) ?? []);
+  const cells = versions.map(({ rev, samples }) => {
+    const measurements = samples.get(metric) ?? [];
+    const ratio = baseline === 0 ? '–' : (median(measurements) / baseline).toFixed(2);
+    return `${rev} ${median(measurements)} (${Math.min(...measurements)}–${Math.max(...measurements)}) × ${ratio}`;
   });
-  console.log(`${figure.padEnd(36)} ${cells.join('   ')}`);
+  console.log(`${metric.padEnd(36)} ${cells.join('   ')}`);
 }

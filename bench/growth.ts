@@ -9,9 +9,19 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { memcached } from '../src/machines/memcached.ts';
 import { OperatorProcess } from '../test/api-server/operator.ts';
-import { cpuSeconds } from './cpu.ts';
-import { versionOf } from '../test/operator-upgrade/version.ts';
-import { asInstalled, bringUp, build, idle, makeNamespace, onCluster, synced, wait, type Place } from './place.ts';
+import { readCpuSeconds } from './cpu.ts';
+import { checkOutOperatorVersion } from '../test/operator-upgrade/version.ts';
+import {
+  productionNodeArgs,
+  createAndWaitForReady,
+  buildOperatorBundle,
+  waitForOperatorIdle,
+  createSimulatedNamespace,
+  withBenchCluster,
+  waitForCacheSync,
+  sleep,
+  type BenchHarness,
+} from './place.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -20,22 +30,22 @@ const { values, positionals } = parseArgs({
 const counts = values.counts.split(',').map(Number);
 const replicas = Number(values.replicas);
 /** Kubernetes' controllers compare each Pod with each Service of its namespace. */
-const inNamespace = 100;
-const podsOnNode = 1000;
+const resourcesPerNamespace = 100;
+const podsPerNode = 1000;
 /** As plain JavaScript: what reads TypeScript would be in the memory that is measured. */
-const probe = `data:text/javascript,${encodeURIComponent(readFileSync(join(import.meta.dirname, 'probe.ts'), 'utf8'))}`;
+const probeModuleUrl = `data:text/javascript,${encodeURIComponent(readFileSync(join(import.meta.dirname, 'probe.ts'), 'utf8'))}`;
 
 for (const rev of positionals.length === 0 ? ['HEAD'] : positionals) {
   const commit = execFileSync('git', ['rev-parse', `${rev}^{commit}`], { encoding: 'utf8' }).trim();
-  const { folder } = versionOf(commit, rev);
-  build(folder);
-  const operator = new OperatorProcess(asInstalled(folder, '--expose-gc', '--import', probe));
-  const nodes = 1 + Math.ceil((Math.max(...counts) * replicas) / podsOnNode);
-  const tell = (text: string): void => console.log(`${rev}: ${text}`);
-  await onCluster(
-    async (place) => {
+  const { folder } = checkOutOperatorVersion(commit, rev);
+  buildOperatorBundle(folder);
+  const operator = new OperatorProcess(productionNodeArgs(folder, '--expose-gc', '--import', probeModuleUrl));
+  const nodes = 1 + Math.ceil((Math.max(...counts) * replicas) / podsPerNode);
+  const log = (text: string): void => console.log(`${rev}: ${text}`);
+  await withBenchCluster(
+    async (harness) => {
       try {
-        await grow(place, operator, tell);
+        await measureGrowth(harness, operator, log);
       } finally {
         await operator.stop();
       }
@@ -44,53 +54,60 @@ for (const rev of positionals.length === 0 ? ['HEAD'] : positionals) {
   );
 }
 
-async function grow(place: Place, operator: OperatorProcess, tell: (text: string) => void): Promise<void> {
+async function measureGrowth(
+  harness: BenchHarness,
+  operator: OperatorProcess,
+  log: (text: string) => void,
+): Promise<void> {
   await operator.start();
-  let [made, before] = [0, await settled(operator)];
-  tell(`none: ${before.text}`);
+  let [createdCount, before] = [0, await measureIdleMemory(operator)];
+  log(`none: ${before.text}`);
   for (const count of counts) {
-    const begun = performance.now();
-    await make(place, made, count);
-    const [took, now] = [since(begun), await settled(operator)];
-    const each = (of: 'resident' | 'heap'): string => (((now[of] - before[of]) * 1024) / (count - made)).toFixed(1);
-    tell(
-      `${count} after ${took} s: ${now.text}; ${each('resident')} KiB for each new one, ${each('heap')} of the heap`,
+    const startedAt = performance.now();
+    await createMemcacheds(harness, createdCount, count);
+    const [elapsed, now] = [secondsSince(startedAt), await measureIdleMemory(operator)];
+    const kibPerResource = (metric: 'resident' | 'heap'): string =>
+      (((now[metric] - before[metric]) * 1024) / (count - createdCount)).toFixed(1);
+    log(
+      `${count} after ${elapsed} s: ${now.text}; ${kibPerResource('resident')} KiB for each new one, ${kibPerResource('heap')} of the heap`,
     );
-    [made, before] = [count, now];
+    [createdCount, before] = [count, now];
   }
   for (let round = 0; round < 3; round++) {
     await operator.stop();
     await operator.start();
-    const begun = performance.now();
-    await synced(operator);
-    const listed = `listed in ${since(begun)} s, ${cpuSeconds(operator.pid)} CPU-s`;
-    await idle(operator);
-    tell(`started again: ${listed}; looked at all after ${since(begun)} s: ${(await settled(operator)).text}`);
+    const startedAt = performance.now();
+    await waitForCacheSync(operator);
+    const listed = `listed in ${secondsSince(startedAt)} s, ${readCpuSeconds(operator.pid)} CPU-s`;
+    await waitForOperatorIdle(operator);
+    log(
+      `started again: ${listed}; looked at all after ${secondsSince(startedAt)} s: ${(await measureIdleMemory(operator)).text}`,
+    );
   }
 }
 
-async function make(place: Place, from: number, to: number): Promise<void> {
+async function createMemcacheds(harness: BenchHarness, from: number, to: number): Promise<void> {
   const resources = [];
   for (let index = from; index < to; index++) {
-    const namespace = `many-${Math.floor(index / inNamespace)}`;
-    if (index % inNamespace === 0) await makeNamespace(place, namespace);
+    const namespace = `many-${Math.floor(index / resourcesPerNamespace)}`;
+    if (index % resourcesPerNamespace === 0) await createSimulatedNamespace(harness, namespace);
     resources.push({ metadata: { namespace, name: `m${index}` }, spec: { replicas } });
   }
-  await bringUp(place, memcached.type, resources, 50);
+  await createAndWaitForReady(harness, memcached.type, resources, 50);
 }
 
 /** MiB once nothing is to be done any more. */
-async function settled(operator: OperatorProcess): Promise<{ resident: number; heap: number; text: string }> {
-  await idle(operator);
+async function measureIdleMemory(operator: OperatorProcess): Promise<{ resident: number; heap: number; text: string }> {
+  await waitForOperatorIdle(operator);
   process.kill(operator.pid, 'SIGUSR2');
-  await idle(operator);
-  await wait(1000);
+  await waitForOperatorIdle(operator);
+  await sleep(1000);
   const [, bytes, lag] = [...operator.output.matchAll(/^probe: (\d+) (.*)$/gm)].at(-1) ?? [];
   const [resident, heap] = [operator.residentMiB(), Number(bytes) / 2 ** 20];
-  const text = `${resident.toFixed(1)} MiB (at most ${operator.mostMiB().toFixed(0)}), heap ${heap.toFixed(1)}, ${lag}`;
+  const text = `${resident.toFixed(1)} MiB (at most ${operator.peakResidentMiB().toFixed(0)}), heap ${heap.toFixed(1)}, ${lag}`;
   return { resident, heap, text };
 }
 
-function since(begun: number): string {
-  return ((performance.now() - begun) / 1000).toFixed(1);
+function secondsSince(startedAt: number): string {
+  return ((performance.now() - startedAt) / 1000).toFixed(1);
 }

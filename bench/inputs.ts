@@ -1,95 +1,103 @@
 import { Builtin, type KubeObject, type ResourceType } from '../src/kube/object.ts';
 import { Label, MANAGED_BY } from '../src/machines/engine/annotations.ts';
-import { GROUP } from '../src/machines/engine/resource.ts';
+import { API_GROUP } from '../src/machines/engine/resource.ts';
 import { kinds } from '../src/machines/index.ts';
 
 /** What somebody may write who has one namespace. */
-export interface Input {
-  readonly what: string;
+export interface LoadProfile {
+  readonly description: string;
   readonly count: number;
   /** In a second, where others are looked at meanwhile: what an API server with half a core to itself keeps up with. */
-  readonly pace: number;
-  readonly make: (index: number, namespace: string) => Made;
+  readonly objectsPerSecond: number;
+  readonly build: (index: number, namespace: string) => LoadObject;
 }
 
-export interface Made {
+export interface LoadObject {
   readonly type: ResourceType;
   readonly object: KubeObject;
 }
 
-export const inputs: Readonly<Record<string, Input>> = {
+export const loadProfiles: Readonly<Record<string, LoadProfile>> = {
   secrets: {
-    what: 'Secrets of 1 MB that bear our label',
+    description: 'Secrets of 1 MB that bear our label',
     count: 160,
-    pace: 8,
-    make: (index, namespace) => child(Builtin.Secret, index, namespace, { data: { big: 'A'.repeat(1_000_000) } }),
+    objectsPerSecond: 8,
+    build: (index, namespace) =>
+      buildManagedResource(Builtin.Secret, index, namespace, { data: { big: 'A'.repeat(1_000_000) } }),
   },
   annotations: {
-    what: 'resources with 250 KB of foreign annotations',
+    description: 'resources with 250 KB of foreign annotations',
     count: 400,
-    pace: 8,
-    make: (index, namespace) =>
-      resource('Memcached', index, namespace, {}, { annotations: { note: 'x'.repeat(250_000) } }),
+    objectsPerSecond: 8,
+    build: (index, namespace) =>
+      buildCustomResource('Memcached', index, namespace, {}, { annotations: { note: 'x'.repeat(250_000) } }),
   },
   references: {
-    what: 'resources that each name another Secret',
+    description: 'resources that each name another Secret',
     count: 1500,
-    pace: 30,
-    make: (index, namespace) => resource('Keystone', index, namespace, { adminPasswordSecretName: `secret-${index}` }),
+    objectsPerSecond: 30,
+    build: (index, namespace) =>
+      buildCustomResource('Keystone', index, namespace, { adminPasswordSecretName: `secret-${index}` }),
   },
   templates: {
-    what: 'Deployments of 1 MB that bear our label',
+    description: 'Deployments of 1 MB that bear our label',
     count: 160,
-    pace: 4,
-    make: (index, namespace) => {
+    objectsPerSecond: 4,
+    build: (index, namespace) => {
       const labels = { app: `a${index}` };
       const env = [{ name: 'BIG', value: 'x'.repeat(1_000_000) }];
       const spec = { containers: [{ name: 'a', image: 'a', env }] };
-      return child(Builtin.Deployment, index, namespace, {
+      return buildManagedResource(Builtin.Deployment, index, namespace, {
         spec: { replicas: 0, selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
       });
     },
   },
   keys: {
-    what: 'Secrets of 20,000 keys that bear our label',
+    description: 'Secrets of 20,000 keys that bear our label',
     count: 160,
-    pace: 8,
-    make: (index, namespace) =>
-      child(Builtin.Secret, index, namespace, {
+    objectsPerSecond: 8,
+    build: (index, namespace) =>
+      buildManagedResource(Builtin.Secret, index, namespace, {
         data: Object.fromEntries(Array.from({ length: 20_000 }, (_, key) => [`key-${key}`, 'eA=='])),
       }),
   },
   labels: {
-    what: 'resources with 10,000 labels',
+    description: 'resources with 10,000 labels',
     count: 200,
-    pace: 1,
-    make: (index, namespace) => {
+    objectsPerSecond: 1,
+    build: (index, namespace) => {
       const labels = Object.fromEntries(Array.from({ length: 10_000 }, (_, key) => [`label-${key}`, 'x'.repeat(60)]));
-      return resource('Memcached', index, namespace, {}, { labels });
+      return buildCustomResource('Memcached', index, namespace, {}, { labels });
     },
   },
 };
 
 /** Of our CustomResourceDefinitions under the name of somebody else. */
-export const othersGroup = 'bench.example.org';
+export const unwatchedApiGroup = 'bench.example.org';
 
 /** As much for the API server, and nothing that the operator looks at. */
-export function unseen({ type, object }: Made): Made {
-  if (type.group === GROUP) {
-    const others = { ...type, group: othersGroup };
-    return { type: others, object: { ...object, apiVersion: `${othersGroup}/${type.version}` } };
+export function toUnwatchedObject({ type, object }: LoadObject): LoadObject {
+  if (type.group === API_GROUP) {
+    const unwatchedType = { ...type, group: unwatchedApiGroup };
+    return { type: unwatchedType, object: { ...object, apiVersion: `${unwatchedApiGroup}/${type.version}` } };
   }
   const labels = { ...object.metadata.labels, [Label.managedBy]: 'somebody-else' };
   return { type, object: { ...object, metadata: { ...object.metadata, labels } } };
 }
 
-function resource(kind: string, index: number, namespace: string, spec: object, metadata: object = {}): Made {
+function buildCustomResource(
+  kind: string,
+  index: number,
+  namespace: string,
+  spec: object,
+  metadata: object = {},
+): LoadObject {
   const { type } = kinds.find(({ declaration }) => declaration.kind === kind)!;
   const apiVersion = `${type.group}/${type.version}`;
   return { type, object: { apiVersion, kind, metadata: { name: `r${index}`, namespace, ...metadata }, spec } };
 }
 
-function child(type: ResourceType, index: number, namespace: string, content: object): Made {
+function buildManagedResource(type: ResourceType, index: number, namespace: string, content: object): LoadObject {
   const labels = { [Label.managedBy]: MANAGED_BY, [Label.name]: 'keystone', [Label.instance]: `r${index}` };
   const apiVersion = type.group === '' ? type.version : `${type.group}/${type.version}`;
   const metadata = { name: `c${index}`, namespace, labels };

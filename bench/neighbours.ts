@@ -10,77 +10,92 @@ import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { systemClock as clock } from '../src/runtime/system.ts';
-import { cpuSeconds } from './cpu.ts';
-import { shareOf } from './share.ts';
-import { inputs, othersGroup } from './inputs.ts';
-import { makeNamespace, onCluster, readyIn, removeNamespace, wait, Watched, write, type Place } from './place.ts';
+import { readCpuSeconds } from './cpu.ts';
+import { measureOperatorLatency } from './share.ts';
+import { loadProfiles, unwatchedApiGroup } from './inputs.ts';
+import {
+  createSimulatedNamespace,
+  withBenchCluster,
+  measureSecondsToReady,
+  deleteNamespaceAndWait,
+  sleep,
+  MonitoredOperator,
+  startLoadWriter,
+  type BenchHarness,
+} from './place.ts';
 
 const { values } = parseArgs({ options: { only: { type: 'string' }, pairs: { type: 'string', default: '3' } } });
 const folder = join(import.meta.dirname, '..');
 execFileSync(process.execPath, ['scripts/build.ts'], { cwd: folder, stdio: 'ignore' });
 
-for (const name of Object.keys(inputs)) {
+for (const name of Object.keys(loadProfiles)) {
   if (values.only !== undefined && !values.only.split(',').includes(name)) continue;
-  console.log(`\n${inputs[name]!.what}, ${inputs[name]!.pace} in a second`);
-  await onCluster(async (place) => {
-    defineOthers(place);
-    const operator = new Watched(folder);
+  console.log(`\n${loadProfiles[name]!.description}, ${loadProfiles[name]!.objectsPerSecond} in a second`);
+  await withBenchCluster(async (harness) => {
+    installUnwatchedCrds(harness);
+    const operator = new MonitoredOperator(folder);
     await operator.start();
     // The first one finds an operator whose code is not compiled yet.
-    await readyIn(place, operator, 'first');
-    console.log(`  a cloud with nobody beside it: ${(await readyIn(place, operator, 'alone')).toFixed(1)} s`);
+    await measureSecondsToReady(harness, operator, 'first');
+    console.log(
+      `  a cloud with nobody beside it: ${(await measureSecondsToReady(harness, operator, 'alone')).toFixed(1)} s`,
+    );
     const ratios: number[] = [];
     for (let pair = 1; pair <= Number(values.pairs); pair++) {
-      const others = await beside(place, operator, name, 'others', pair);
-      const ours = await beside(place, operator, name, 'ours', pair);
-      ratios.push(ours / others);
+      const unwatchedSeconds = await measureUnderLoad(harness, operator, name, 'others', pair);
+      const watchedSeconds = await measureUnderLoad(harness, operator, name, 'ours', pair);
+      ratios.push(watchedSeconds / unwatchedSeconds);
     }
     ratios.sort((a, b) => a - b);
-    const [least, median, most] = [0, (ratios.length - 1) / 2, ratios.length - 1].map((at) =>
-      ((ratios[Math.floor(at)]! + ratios[Math.ceil(at)]!) / 2).toFixed(2),
+    const [min, median, max] = [0, (ratios.length - 1) / 2, ratios.length - 1].map((position) =>
+      ((ratios[Math.floor(position)]! + ratios[Math.ceil(position)]!) / 2).toFixed(2),
     );
-    console.log(`  ours / others: ${median} (${least}–${most}, ${ratios.length} pairs); ${operator.told()}`);
+    console.log(`  ours / others: ${median} (${min}–${max}, ${ratios.length} pairs); ${operator.formatMemoryReport()}`);
     await operator.stop();
   });
 }
 
 /** The seconds that a cloud takes beside such a writer. */
-async function beside(
-  place: Place,
-  operator: Watched,
-  input: string,
-  which: 'ours' | 'others',
+async function measureUnderLoad(
+  harness: BenchHarness,
+  operator: MonitoredOperator,
+  profile: string,
+  mode: 'ours' | 'others',
   pair: number,
 ): Promise<number> {
-  const namespace = `load-${which}-${pair}`;
-  await makeNamespace(place, namespace);
-  const load = write(place, input, namespace, which);
-  while (load.written < 2 * inputs[input]!.pace) await Promise.race([wait(50), load.ended]);
-  const server = Number(readFileSync(join(place.cluster.dir, 'run/kube-apiserver.pid'), 'utf8').split(' ')[0]);
-  const used = (): number[] => [operator.pid, server].map(cpuSeconds);
-  const [before, writtenBefore, begun] = [used(), load.written, clock.monotonic()];
-  const cloud = `cloud-${which}-${pair}`;
-  const seconds = await readyIn(place, operator, cloud);
-  const [after, lasted] = [used(), (clock.monotonic() - begun) / 1000];
-  const pace = (load.written - writtenBefore) / lasted;
-  const [own, servers] = after.map((cpu, index) => ((cpu - before[index]!) / lasted).toFixed(2));
-  const share = Number.isFinite(seconds) ? shareOf(place.cluster.auditLog, cloud).seconds.toFixed(1) : '?';
-  console.log(
-    `  ${which}: ${seconds.toFixed(1)} s, the operator's own share ${share} s; ${pace.toFixed(1)} written in a second; processors: operator ${own}, ` +
-      `API server ${servers}; load average ${loadavg()[0]!.toFixed(1)}`,
+  const namespace = `load-${mode}-${pair}`;
+  await createSimulatedNamespace(harness, namespace);
+  const load = startLoadWriter(harness, profile, namespace, mode);
+  while (load.written < 2 * loadProfiles[profile]!.objectsPerSecond) await Promise.race([sleep(50), load.exited]);
+  const apiServerPid = Number(readFileSync(join(harness.cluster.dir, 'run/kube-apiserver.pid'), 'utf8').split(' ')[0]);
+  const readCpuTimes = (): number[] => [operator.pid, apiServerPid].map(readCpuSeconds);
+  const [before, writtenBefore, startedAt] = [readCpuTimes(), load.written, clock.monotonic()];
+  const controlPlaneNamespace = `cloud-${mode}-${pair}`;
+  const seconds = await measureSecondsToReady(harness, operator, controlPlaneNamespace);
+  const [after, elapsedSeconds] = [readCpuTimes(), (clock.monotonic() - startedAt) / 1000];
+  const writesPerSecond = (load.written - writtenBefore) / elapsedSeconds;
+  const [operatorCores, apiServerCores] = after.map((cpu, index) =>
+    ((cpu - before[index]!) / elapsedSeconds).toFixed(2),
   );
-  await load.end();
-  await removeNamespace(place, namespace);
+  const latency = Number.isFinite(seconds)
+    ? measureOperatorLatency(harness.cluster.auditLog, controlPlaneNamespace).seconds.toFixed(1)
+    : '?';
+  console.log(
+    `  ${mode}: ${seconds.toFixed(1)} s, the operator's own share ${latency} s; ${writesPerSecond.toFixed(1)} written in a second; processors: operator ${operatorCores}, ` +
+      `API server ${apiServerCores}; load average ${loadavg()[0]!.toFixed(1)}`,
+  );
+  await load.stop();
+  await deleteNamespaceAndWait(harness, namespace);
   return seconds;
 }
 
 /** Our kinds once more, as those of somebody else. */
-function defineOthers({ cluster }: Place): void {
+function installUnwatchedCrds({ cluster }: BenchHarness): void {
   const kubectl = (args: string[], input = ''): void =>
     void execFileSync(cluster.kubectl, ['--kubeconfig', cluster.kubeconfig, ...args], { input });
   for (const plural of ['keystones', 'memcacheds']) {
-    const ours = readFileSync(join(folder, 'crds', `${plural}.yaml`), 'utf8');
-    kubectl(['apply', '-f', '-'], ours.replaceAll('openstack.k8s.io', othersGroup));
-    kubectl(['wait', '--for=condition=Established', `crd/${plural}.${othersGroup}`, '--timeout=60s']);
+    const crd = readFileSync(join(folder, 'crds', `${plural}.yaml`), 'utf8');
+    kubectl(['apply', '-f', '-'], crd.replaceAll('openstack.k8s.io', unwatchedApiGroup));
+    kubectl(['wait', '--for=condition=Established', `crd/${plural}.${unwatchedApiGroup}`, '--timeout=60s']);
   }
 }

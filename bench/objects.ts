@@ -6,10 +6,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import type { KubeObject } from '../src/kube/object.ts';
-import { isReady, namespace, testCloud } from '../test/support/cloud.ts';
+import { isReady, namespace, createTestCluster } from '../test/support/cloud.ts';
 
 const samples = ['controlplane-larger', 'mariadb', 'memcached', 'keystone', 'barbican'];
-const cloud = await testCloud();
+const cloud = await createTestCluster();
 await cloud.start();
 const applied: [string, string][] = [];
 for (const sample of samples) {
@@ -20,8 +20,8 @@ for (const sample of samples) {
     applied.push([kind, metadata.name]);
   }
 }
-const isUp = (): boolean => applied.every(([kind, name]) => isReady(cloud.cr(kind, name)));
-if (!(await cloud.clock.until(isUp, 3_600_000))) throw new Error('not all is Ready after an hour');
+const isEverythingReady = (): boolean => applied.every(([kind, name]) => isReady(cloud.cr(kind, name)));
+if (!(await cloud.clock.advanceUntil(isEverythingReady, 3_600_000))) throw new Error('not all is Ready after an hour');
 await cloud.clock.advance(600_000);
-const objects = cloud.world.api.store.contents(namespace).map(({ object }) => object);
+const objects = cloud.world.api.store.listNamespace(namespace).map(({ object }) => object);
 process.stdout.write(`${JSON.stringify(objects, undefined, 1)}\n`, () => process.exit());

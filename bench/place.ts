@@ -9,40 +9,41 @@ import { HttpKubeClient } from '../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../src/runtime/client/config.ts';
 import { systemClock as clock } from '../src/runtime/system.ts';
 import { OperatorProcess } from '../test/api-server/operator.ts';
-import { cpuSeconds } from './cpu.ts';
+import { readCpuSeconds } from './cpu.ts';
 import { startRealCluster, type RealCluster } from '../test/support/real-cluster.ts';
 
-const limitMiB = 384;
-const patienceMs = 180_000;
+const memoryLimitMiB = 384;
+const timeoutMs = 180_000;
 
-export const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** A real API server with simulated nodes, and no operator yet. */
-export interface Place {
+export interface BenchHarness {
   readonly cluster: RealCluster;
   readonly client: HttpKubeClient;
 }
 
 /** Bundles the operator of this tree. */
-export function build(folder: string): void {
+export function buildOperatorBundle(folder: string): void {
   execFileSync(process.execPath, ['scripts/build.ts'], { cwd: folder, stdio: 'ignore' });
 }
 
 /** What Node is given to run that bundle as its image and its manifest would; `more` wins. */
-export function asInstalled(folder: string, ...more: readonly string[]): string[] {
+export function productionNodeArgs(folder: string, ...extraFlags: readonly string[]): string[] {
   const entry = /^ENTRYPOINT (.*)$/m.exec(readFileSync(join(folder, 'Dockerfile'), 'utf8'))?.[1] ?? '';
   const flags = (JSON.parse(entry) as string[]).slice(1, -1);
-  return ['--max-old-space-size=192', ...flags, ...more, join(folder, 'dist', 'operator.js')];
+  return ['--max-old-space-size=192', ...flags, ...extraFlags, join(folder, 'dist', 'operator.js')];
 }
 
 /** Until it has listed all. */
-export async function synced({ url }: OperatorProcess): Promise<void> {
-  while (!(await fetch(`${url}/readyz`)).ok) await wait(50);
+export async function waitForCacheSync({ url }: OperatorProcess): Promise<void> {
+  while (!(await fetch(`${url}/readyz`)).ok) await sleep(50);
 }
 
 /** Until it has done next to nothing for half a second. */
-export async function idle({ pid }: OperatorProcess): Promise<void> {
-  for (let seen = -1; cpuSeconds(pid) - seen > 0.035; await wait(500)) seen = cpuSeconds(pid);
+export async function waitForOperatorIdle({ pid }: OperatorProcess): Promise<void> {
+  for (let previousCpuSeconds = -1; readCpuSeconds(pid) - previousCpuSeconds > 0.035; await sleep(500))
+    previousCpuSeconds = readCpuSeconds(pid);
 }
 
 function isReady(cr: KubeObject): boolean {
@@ -54,39 +55,39 @@ function isReady(cr: KubeObject): boolean {
  * Makes these resources and resolves when each was Ready; `ahead`: so many are on their way at most. By a watch: to ask again
  * and again costs the API server more than what is measured. Throws when nothing is heard of them for three minutes.
  */
-export async function bringUp(
-  { client }: Place,
+export async function createAndWaitForReady(
+  { client }: BenchHarness,
   type: ResourceType,
   resources: readonly Pick<KubeObject, 'metadata' | 'spec'>[],
-  ahead = Infinity,
+  maxInFlight = Infinity,
 ): Promise<void> {
   const keyOf = ({ metadata }: Pick<KubeObject, 'metadata'>): string => `${metadata.namespace}/${metadata.name}`;
-  const [left, awaited] = [resources.toReversed(), new Set<string>()];
-  const goOn = async (): Promise<void> => {
-    for (let next; awaited.size < ahead && (next = left.pop()) !== undefined;) {
-      awaited.add(keyOf(next));
+  const [remaining, inFlight] = [resources.toReversed(), new Set<string>()];
+  const createNextBatch = async (): Promise<void> => {
+    for (let next; inFlight.size < maxInFlight && (next = remaining.pop()) !== undefined;) {
+      inFlight.add(keyOf(next));
       await client.create(type, { apiVersion: `${type.group}/${type.version}`, kind: type.kind, ...next });
     }
   };
   let { resourceVersion } = (await client.list(type, { limit: 1 })).metadata;
-  await goOn();
-  while (awaited.size > 0) {
-    let isHeard = false;
-    for await (const event of client.watch(type, { resourceVersion, timeoutSeconds: patienceMs / 1000 })) {
+  await createNextBatch();
+  while (inFlight.size > 0) {
+    let hasReceivedEvent = false;
+    for await (const event of client.watch(type, { resourceVersion, timeoutSeconds: timeoutMs / 1000 })) {
       if (event.type === 'BOOKMARK') continue;
-      [isHeard, resourceVersion] = [true, event.object.metadata.resourceVersion ?? resourceVersion];
-      if (isReady(event.object) && awaited.delete(keyOf(event.object))) await goOn();
-      if (awaited.size === 0) return;
+      [hasReceivedEvent, resourceVersion] = [true, event.object.metadata.resourceVersion ?? resourceVersion];
+      if (isReady(event.object) && inFlight.delete(keyOf(event.object))) await createNextBatch();
+      if (inFlight.size === 0) return;
     }
-    if (!isHeard) throw new Error(`not Ready: ${[...awaited].join(', ')}`);
+    if (!hasReceivedEvent) throw new Error(`not Ready: ${[...inFlight].join(', ')}`);
   }
 }
 
-export async function onCluster(
-  run: (place: Place) => Promise<void>,
+export async function withBenchCluster(
+  run: (harness: BenchHarness) => Promise<void>,
   { name = 'bench-bounds', nodes = 2, of = '.' } = {},
 ): Promise<void> {
-  const cluster = startRealCluster(name, { nodes, of });
+  const cluster = startRealCluster(name, { nodes, sourceTree: of });
   process.env['TEST_OPERATOR_KUBECONFIG'] = cluster.operatorKubeconfig;
   process.env['TEST_AUDIT_LOG'] = cluster.auditLog;
   const access = await loadKubeConfig({ clock, kubeconfig: cluster.kubeconfig });
@@ -100,26 +101,31 @@ export async function onCluster(
 }
 
 /** What somebody writes, by a process of its own: see `writer.ts`. */
-export function write({ cluster }: Place, input: string, namespace: string, which: 'all' | 'ours' | 'others'): Load {
-  const writer = fork(join(import.meta.dirname, 'writer.ts'), [cluster.kubeconfig, input, namespace, which]);
-  const ended = once(writer, 'exit').then(([code]) => {
-    if (code !== 0) throw new Error(`the writer of ${input} ended with ${code}`);
+export function startLoadWriter(
+  { cluster }: BenchHarness,
+  profile: string,
+  namespace: string,
+  mode: 'all' | 'ours' | 'others',
+): LoadWriter {
+  const writer = fork(join(import.meta.dirname, 'writer.ts'), [cluster.kubeconfig, profile, namespace, mode]);
+  const exited = once(writer, 'exit').then(([code]) => {
+    if (code !== 0) throw new Error(`the writer of ${profile} ended with ${code}`);
   });
-  ended.catch(() => {});
-  const load = { written: 0, ended, end: () => (writer.disconnect(), ended) };
+  exited.catch(() => {});
+  const load = { written: 0, exited, stop: () => (writer.disconnect(), exited) };
   writer.on('message', (written: number) => (load.written = written));
   return load;
 }
 
-export interface Load {
+export interface LoadWriter {
   /** How many objects so far. */
   readonly written: number;
-  readonly ended: Promise<void>;
-  end(): Promise<void>;
+  readonly exited: Promise<void>;
+  stop(): Promise<void>;
 }
 
-export async function makeNamespace(
-  { client }: Place,
+export async function createSimulatedNamespace(
+  { client }: BenchHarness,
   name: string,
   delays: Readonly<Record<string, string>> = {},
 ): Promise<void> {
@@ -131,48 +137,52 @@ export async function makeNamespace(
     ...delays,
   };
   await client.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name, annotations } });
-  while ((await client.list(Builtin.ServiceAccount, { namespace: name })).items.length === 0) await wait(50);
+  while ((await client.list(Builtin.ServiceAccount, { namespace: name })).items.length === 0) await sleep(50);
 }
 
 /** With all that is in it. */
-export async function removeNamespace({ client }: Place, name: string): Promise<void> {
+export async function deleteNamespaceAndWait({ client }: BenchHarness, name: string): Promise<void> {
   await client.delete(Builtin.Namespace, { name });
   for (;;) {
-    const gone = await client.get(Builtin.Namespace, { name }).then(
+    const isDeleted = await client.get(Builtin.Namespace, { name }).then(
       () => false,
       (error: unknown) => isApiError(error, 'NotFound'),
     );
-    if (gone) return;
-    await wait(200);
+    if (isDeleted) return;
+    await sleep(200);
   }
 }
 
 /** The seconds that a whole control plane takes in a namespace of its own; infinite: it is never Ready. */
-export async function readyIn(place: Place, operator: Watched, name: string): Promise<number> {
-  await makeNamespace(place, name);
-  const { client } = place;
+export async function measureSecondsToReady(
+  harness: BenchHarness,
+  operator: MonitoredOperator,
+  name: string,
+): Promise<number> {
+  await createSimulatedNamespace(harness, name);
+  const { client } = harness;
   const { type } = openStackControlPlane;
   const apiVersion = `${type.group}/${type.version}`;
-  const begun = clock.monotonic();
+  const startedAt = clock.monotonic();
   const spec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
   await client.create(type, { apiVersion, kind: type.kind, metadata: { namespace: name, name: 'cloud' }, spec });
-  while (operator.ended === undefined && clock.monotonic() - begun < patienceMs) {
+  while (operator.exitReason === undefined && clock.monotonic() - startedAt < timeoutMs) {
     const cr = await client.get(type, { namespace: name, name: 'cloud' });
-    if (isReady(cr)) return (clock.monotonic() - begun) / 1000;
-    await wait(100);
+    if (isReady(cr)) return (clock.monotonic() - startedAt) / 1000;
+    await sleep(100);
   }
   return Number.POSITIVE_INFINITY;
 }
 
 /** An operator whose memory is looked at, and that is ended at its limit as its Pod would be. */
-export class Watched {
+export class MonitoredOperator {
   readonly #process: OperatorProcess;
-  #seen: number[] = [];
+  #samplesMiB: number[] = [];
   #timer: NodeJS.Timeout | undefined;
-  ended: string | undefined;
+  exitReason: string | undefined;
 
   constructor(folder: string) {
-    this.#process = new OperatorProcess(asInstalled(folder));
+    this.#process = new OperatorProcess(productionNodeArgs(folder));
   }
 
   get url(): string {
@@ -185,12 +195,12 @@ export class Watched {
 
   /** Resolves when it is ready, or has ended. */
   async start(): Promise<void> {
-    [this.#seen, this.ended] = [[], undefined];
+    [this.#samplesMiB, this.exitReason] = [[], undefined];
     // It never resolves where the process ends later on; that is seen by its memory.
-    await this.#process.start().catch((error: unknown) => (this.ended = String(error).split('\n')[0]));
-    this.#timer = setInterval(() => this.#look(), 250);
-    const end = clock.monotonic() + patienceMs;
-    while (this.ended === undefined && clock.monotonic() < end) {
+    await this.#process.start().catch((error: unknown) => (this.exitReason = String(error).split('\n')[0]));
+    this.#timer = setInterval(() => this.#sampleMemory(), 250);
+    const deadline = clock.monotonic() + timeoutMs;
+    while (this.exitReason === undefined && clock.monotonic() < deadline) {
       if (
         await fetch(`${this.url}/readyz`).then(
           ({ ok }) => ok,
@@ -198,9 +208,9 @@ export class Watched {
         )
       )
         return;
-      await wait(100);
+      await sleep(100);
     }
-    this.ended ??= `not ready after ${patienceMs / 1000} s`;
+    this.exitReason ??= `not ready after ${timeoutMs / 1000} s`;
   }
 
   async stop(): Promise<void> {
@@ -209,23 +219,23 @@ export class Watched {
   }
 
   /** Its memory every two seconds, the most of it, and what became of it. */
-  told(): string {
-    const series = this.#seen.filter((_, index) => index % 8 === 0).map((mib) => mib.toFixed(0));
-    const most = Math.max(0, ...this.#seen).toFixed(0);
-    return `at most ${most} MiB (${series.join(' ')}); ${this.ended ?? 'it runs'}`;
+  formatMemoryReport(): string {
+    const series = this.#samplesMiB.filter((_, index) => index % 8 === 0).map((mib) => mib.toFixed(0));
+    const peak = Math.max(0, ...this.#samplesMiB).toFixed(0);
+    return `at most ${peak} MiB (${series.join(' ')}); ${this.exitReason ?? 'it runs'}`;
   }
 
-  #look(): void {
-    if (this.ended !== undefined) return;
+  #sampleMemory(): void {
+    if (this.exitReason !== undefined) return;
     try {
       const mib = this.#process.residentMiB();
-      if (mib > 0) this.#seen.push(mib);
-      if (mib === 0) this.ended = 'it ended: out of heap';
-      if (mib <= limitMiB) return;
-      this.ended = `ended at its limit of ${limitMiB} MiB`;
+      if (mib > 0) this.#samplesMiB.push(mib);
+      if (mib === 0) this.exitReason = 'it ended: out of heap';
+      if (mib <= memoryLimitMiB) return;
+      this.exitReason = `ended at its limit of ${memoryLimitMiB} MiB`;
       void this.#process.kill();
     } catch {
-      this.ended = 'it ended by itself';
+      this.exitReason = 'it ended by itself';
     }
   }
 }

@@ -5,9 +5,9 @@ const lag = monitorEventLoopDelay({ resolution: 5 });
 lag.enable();
 
 process.on('SIGUSR2', () => {
-  const [p99, most] = [lag.percentile(99), lag.max].map((ns) => (ns / 1e6).toFixed(0));
+  const [p99, max] = [lag.percentile(99), lag.max].map((ns) => (ns / 1e6).toFixed(0));
   gc?.();
   gc?.();
-  console.log(`probe: ${process.memoryUsage().heapUsed} lag ${p99} ms at p99, ${most} at most`);
+  console.log(`probe: ${process.memoryUsage().heapUsed} lag ${p99} ms at p99, ${max} at most`);
   setTimeout(() => lag.reset(), 50);
 });

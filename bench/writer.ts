@@ -8,27 +8,27 @@ import { setPriority } from 'node:os';
 import { HttpKubeClient } from '../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../src/runtime/client/config.ts';
 import { systemClock as clock } from '../src/runtime/system.ts';
-import { inputs, unseen } from './inputs.ts';
+import { loadProfiles, toUnwatchedObject } from './inputs.ts';
 
-const [kubeconfig = '', name = '', namespace = '', which = ''] = process.argv.slice(2);
-const { count, pace, make } = inputs[name]!;
+const [kubeconfig = '', name = '', namespace = '', mode = ''] = process.argv.slice(2);
+const { count, objectsPerSecond, build } = loadProfiles[name]!;
 const client = new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig }), { clock });
-const begun = clock.monotonic();
-const most = which === 'all' ? count : Number.POSITIVE_INFINITY;
+const startedAt = clock.monotonic();
+const limit = mode === 'all' ? count : Number.POSITIVE_INFINITY;
 let next = 0;
 let written = 0;
 setPriority(10);
 
-await Promise.all([work(), work(), work(), work()]);
+await Promise.all([runWorker(), runWorker(), runWorker(), runWorker()]);
 await client.close();
 if (process.connected) process.disconnect();
 
-async function work(): Promise<void> {
-  while (process.connected && next < most) {
+async function runWorker(): Promise<void> {
+  while (process.connected && next < limit) {
     const index = next++;
-    const made = make(index, namespace);
-    const { type, object } = which === 'others' ? unseen(made) : made;
-    if (which !== 'all') await until(begun + (index * 1000) / pace);
+    const loadObject = build(index, namespace);
+    const { type, object } = mode === 'others' ? toUnwatchedObject(loadObject) : loadObject;
+    if (mode !== 'all') await sleepUntil(startedAt + (index * 1000) / objectsPerSecond);
     if (!process.connected) return;
     await client.create(type, object);
     // Who has let go meanwhile is told nothing.
@@ -36,6 +36,6 @@ async function work(): Promise<void> {
   }
 }
 
-function until(due: number): Promise<void> {
-  return new Promise((resolve) => void clock.after(due - clock.monotonic(), resolve));
+function sleepUntil(timeMs: number): Promise<void> {
+  return new Promise((resolve) => void clock.after(timeMs - clock.monotonic(), resolve));
 }

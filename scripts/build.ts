@@ -1,7 +1,7 @@
 /** Bundles the operator into `dist/operator.js`, with what it needs only sometimes in chunks beside it, and the plugin into one file, `dist/kubectl-openstack`. */
 import { cpSync, rmSync } from 'node:fs';
 import { build } from 'esbuild';
-import { buildPlugin } from './plugin.ts';
+import { buildKubectlPlugin } from './plugin.ts';
 
 rmSync('dist', { recursive: true, force: true });
 const { metafile } = await build({
@@ -22,7 +22,7 @@ const { metafile } = await build({
   legalComments: 'none',
   metafile: true,
 });
-await buildPlugin('dist/kubectl-openstack');
+await buildKubectlPlugin('dist/kubectl-openstack');
 // What the web view serves.
 cpSync('visualizations', 'dist/visualizations', { recursive: true });
 for (const [path, { bytes }] of Object.entries(metafile.outputs))

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
 it('sends docker build everything that the Dockerfile copies', () => {
-  const copied = [...readFileSync('Dockerfile', 'utf8').matchAll(/^COPY (?!--from)(.+) \S+$/gm)];
-  const sent = readFileSync('.dockerignore', 'utf8').split('\n');
-  const sources = copied.flatMap(([, names = '']) => names.split(' '));
+  const copyInstructions = [...readFileSync('Dockerfile', 'utf8').matchAll(/^COPY (?!--from)(.+) \S+$/gm)];
+  const dockerignoreLines = readFileSync('.dockerignore', 'utf8').split('\n');
+  const sources = copyInstructions.flatMap(([, names = '']) => names.split(' '));
   expect(sources).toContain('visualizations');
-  expect(sources.filter((name) => !sent.includes(`!${name}`))).toEqual([]);
+  expect(sources.filter((name) => !dockerignoreLines.includes(`!${name}`))).toEqual([]);
 });

@@ -13,16 +13,16 @@ export function renderHelmValues(valuesYaml: string): string {
     '',
     '| Value | Default | Description |',
     '| --- | --- | --- |',
-    ...rows(contents, ''),
+    ...renderValueRows(contents, ''),
     '',
   ].join('\n');
 }
 
-function rows(map: YAMLMap, prefix: string): string[] {
+function renderValueRows(map: YAMLMap, prefix: string): string[] {
   return map.items.flatMap(({ key, value }, index) => {
     if (!isScalar(key)) throw new Error('values.yaml must have only scalar keys');
     const path = `${prefix}${String(key.value)}`;
-    if (isMap(value) && value.items.length > 0) return rows(value, `${path}.`);
+    if (isMap(value) && value.items.length > 0) return renderValueRows(value, `${path}.`);
     // The parser attaches the comment above the first key of a nested map to the map.
     const comment = key.commentBefore ?? (index === 0 ? map.commentBefore : undefined);
     if (typeof comment !== 'string') throw new Error(`${path} must have a comment in values.yaml`);

@@ -1,20 +1,20 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../test/support/messages.ts';
-import { problemsIn } from './packages.ts';
+import { findPackagePolicyViolations } from './packages.ts';
 
 const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8')) as { packages: Record<string, object> };
-const denied = { esbuild: false };
+const deniedScripts = { esbuild: false };
 
 describe('packages', () => {
   it('are refused under a licence that nobody has agreed to, or that is for tools alone', () => {
-    expect(problemsIn(packages, denied)).toEqual([]);
+    expect(findPackagePolicyViolations(packages, deniedScripts)).toEqual([]);
     const added = {
       'node_modules/tool-a': { license: 'AGPL-3.0-only', dev: true },
       'node_modules/b/node_modules/nested-c': { license: 'MPL-2.0' },
       'node_modules/unlicensed-d': {},
     };
-    expect(problemsIn({ ...packages, ...added }, denied)).toEqual([
+    expect(findPackagePolicyViolations({ ...packages, ...added }, deniedScripts)).toEqual([
       mentioning('tool-a', 'AGPL-3.0-only'),
       mentioning('nested-c', 'MPL-2.0'),
       expect.stringContaining('unlicensed-d'),
@@ -23,9 +23,11 @@ describe('packages', () => {
 
   it('are refused where they run a script at installation that nobody has read, or has denied', () => {
     const added = { 'node_modules/scripted': { license: 'MIT', hasInstallScript: true } };
-    expect(problemsIn({ ...packages, ...added }, { ...denied, scripted: false })).toEqual([
+    expect(findPackagePolicyViolations({ ...packages, ...added }, { ...deniedScripts, scripted: false })).toEqual([
       expect.stringMatching(/^(?!.*install-scripts deny).*scripted/),
     ]);
-    expect(problemsIn(packages, {})).toEqual([expect.stringContaining('npm install-scripts deny esbuild')]);
+    expect(findPackagePolicyViolations(packages, {})).toEqual([
+      expect.stringContaining('npm install-scripts deny esbuild'),
+    ]);
   });
 });

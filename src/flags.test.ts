@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { parseFlags } from './flags.ts';
+import { parseOperatorFlags } from './flags.ts';
 
 it.each([
   [[], true],
@@ -7,15 +7,15 @@ it.each([
   [['--leader-elect=true'], true],
   [['--leader-elect=false'], false],
 ])('parses %j as leaderElect=%s', (args, expected) => {
-  expect(parseFlags(args).leaderElect).toBe(expected);
+  expect(parseOperatorFlags(args).leaderElect).toBe(expected);
 });
 
 it('accepts an empty list of allowed images', () => {
-  expect(parseFlags(['--allowed-images=']).allowedImages).toEqual([]);
+  expect(parseOperatorFlags(['--allowed-images=']).allowedImages).toEqual([]);
 });
 
 it('collects repeated flags', () => {
-  expect(parseFlags(['--file', 'a.yaml', '--file', 'b.yaml']).file).toEqual(['a.yaml', 'b.yaml']);
+  expect(parseOperatorFlags(['--file', 'a.yaml', '--file', 'b.yaml']).file).toEqual(['a.yaml', 'b.yaml']);
 });
 
 it.each(['--leader-elect=no', '--workers=0', '--namespace=a,b', '--allowed-images=nginx', '--release=1999.1'])(
@@ -23,7 +23,7 @@ it.each(['--leader-elect=no', '--workers=0', '--namespace=a,b', '--allowed-image
   (argument) => {
     const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     try {
-      expect(() => parseFlags([argument])).toThrow(argument.split('=')[0]);
+      expect(() => parseOperatorFlags([argument])).toThrow(argument.split('=')[0]);
       expect(write).toHaveBeenCalledWith(expect.stringMatching(/^Error: /));
     } finally {
       write.mockRestore();

@@ -1,10 +1,10 @@
 /** The operator's command line. The parser, `--help` and the reference page all use this definition. */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { defaultSettings } from './machines/engine/settings.ts';
-import { releases, standardRelease } from './machines/parts/data/releases.ts';
+import { defaultOperatorConfig } from './machines/engine/settings.ts';
+import { supportedReleases, defaultRelease } from './machines/parts/data/releases.ts';
 import { version } from './version.ts';
 
-export interface Flags {
+export interface OperatorFlags {
   readonly kubeconfig?: string;
   readonly namespace?: string;
   readonly operatorNamespace?: string;
@@ -51,7 +51,7 @@ const flagGroups: Readonly<Record<string, readonly Option[]>> = {
       '--workers <count>',
       'Maximum number of concurrent reconciles. The custom resources of a single namespace can use at most half of this number.',
     )
-      .argParser(integerFrom(1))
+      .argParser(integerParser(1))
       .default(16),
     new Option(
       '--leader-elect [boolean]',
@@ -63,11 +63,11 @@ const flagGroups: Readonly<Record<string, readonly Option[]>> = {
   OpenStack: [
     new Option(
       '--release <release>',
-      `OpenStack release for new custom resources that do not specify a release. Defaults to ${standardRelease}. Existing custom resources keep their release.`,
-    ).choices(Object.keys(releases)),
+      `OpenStack release for new custom resources that do not specify a release. Defaults to ${defaultRelease}. Existing custom resources keep their release.`,
+    ).choices(Object.keys(supportedReleases)),
     new Option('--job-deadline <seconds>', 'Maximum run time of a Job. Does not apply to database migrations.')
-      .argParser(integerFrom(1))
-      .default(defaultSettings.jobDeadlineSeconds),
+      .argParser(integerParser(1))
+      .default(defaultOperatorConfig.jobDeadlineSeconds),
     new Option(
       '--allow-privileged',
       'Allow the privileged Pods that compute and network nodes require. These Pods run only in namespaces that enforce the Pod Security level privileged.',
@@ -75,12 +75,12 @@ const flagGroups: Readonly<Record<string, readonly Option[]>> = {
   ],
   'Container images': [
     new Option('--image-prefix <prefix>', 'Registry and repository path of the default images.').default(
-      defaultSettings.imagePrefix,
+      defaultOperatorConfig.imagePrefix,
     ),
     new Option(
       '--distro <name>',
       'Linux distribution of the default images. The image tag consists of the OpenStack release followed by this value.',
-    ).default(defaultSettings.distro),
+    ).default(defaultOperatorConfig.distro),
     new Option(
       '--allowed-images <list>',
       'Comma-separated images or image prefixes that custom resources may use in addition to the images under --image-prefix. Each entry must include its registry.',
@@ -95,7 +95,7 @@ const flagGroups: Readonly<Record<string, readonly Option[]>> = {
     new Option(
       '--http-port <port>',
       'Port for /healthz, /readyz and /metrics. Defaults to 8080, or to a free port with --sandbox.',
-    ).argParser(integerFrom(0)),
+    ).argParser(integerParser(0)),
     new Option(
       '--web-host <address>',
       'Listen address for the web UI and its API, which require authentication.',
@@ -104,7 +104,7 @@ const flagGroups: Readonly<Record<string, readonly Option[]>> = {
       '--web-port <port>',
       'Port for the web UI. 0 disables the web UI. The sandbox ignores this flag and serves the web UI on --http-port.',
     )
-      .argParser(integerFrom(0))
+      .argParser(integerParser(0))
       .default(0),
     new Option('--log-level <level>', 'Minimum severity of the messages to log.')
       .choices(['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'])
@@ -122,25 +122,25 @@ const flagGroups: Readonly<Record<string, readonly Option[]>> = {
     new Option(
       '--file <path>',
       'Apply this YAML file or directory instead of samples/. For a directory, apply the files that its kustomization.yaml lists, or all YAML files if it has none. Can be repeated.',
-    ).argParser(collect),
+    ).argParser(collectRepeated),
     new Option('--once', 'Exit the sandbox when all custom resources are Ready.'),
     new Option('--speed <factor>', 'Run the simulated nodes faster by this factor.')
-      .argParser(integerFrom(1))
+      .argParser(integerParser(1))
       .default(1),
-    new Option('--nodes <count>', 'Number of simulated nodes.').argParser(integerFrom(1)).default(1),
+    new Option('--nodes <count>', 'Number of simulated nodes.').argParser(integerParser(1)).default(1),
     new Option(
       '--fault <name[:target]>',
       'Inject this simulated fault when the sandbox starts. Can be repeated. Use --fault help to list the faults.',
-    ).argParser(collect),
+    ).argParser(collectRepeated),
     new Option('--api-port <port>', 'Port of the simulated Kubernetes API server. 0 selects a free port.')
-      .argParser(integerFrom(0))
+      .argParser(integerParser(0))
       .default(0),
     new Option('--quiet', 'Print the connection details of the sandbox, but no progress messages.'),
   ],
 };
 
 /** Parses the arguments. Throws a `CommanderError` after it has printed the help, the version or a usage error. */
-export function parseFlags(args: readonly string[]): Flags {
+export function parseOperatorFlags(args: readonly string[]): OperatorFlags {
   const program = new Command('openstack-operator')
     .description('Deploy and manage OpenStack on Kubernetes.')
     .version(version, '--version', 'Print the version and exit.')
@@ -152,20 +152,21 @@ export function parseFlags(args: readonly string[]): Flags {
     program.optionsGroup(`${heading}:`);
     for (const option of options) program.addOption(option);
   }
-  return program.parse(args, { from: 'user' }).opts<Flags>();
+  return program.parse(args, { from: 'user' }).opts<OperatorFlags>();
 }
 
 /** Returns the flag reference page in Markdown. */
 export function renderFlagReference(): string {
-  const row = ({ flags, description, argChoices, defaultValue }: Option): string => {
+  const renderRow = ({ flags, description, argChoices, defaultValue }: Option): string => {
     const text = description.replaceAll(/--[a-z-]+(?:=\w+| help)?|[$~][\w/.]*\w/g, '`$&`');
     const choices =
       argChoices === undefined ? '' : ` Valid values: ${argChoices.map((value) => `\`${value}\``).join(', ')}.`;
-    const fallback = defaultValue === undefined ? '' : ` Defaults to \`${String(defaultValue)}\`.`;
-    return `| \`${flags}\` | ${text}${choices}${fallback} |`;
+    const defaultText = defaultValue === undefined ? '' : ` Defaults to \`${String(defaultValue)}\`.`;
+    return `| \`${flags}\` | ${text}${choices}${defaultText} |`;
   };
   const sections = Object.entries(flagGroups).map(
-    ([heading, options]) => `## ${heading}\n\n| Flag | Description |\n| --- | --- |\n${options.map(row).join('\n')}`,
+    ([heading, options]) =>
+      `## ${heading}\n\n| Flag | Description |\n| --- | --- |\n${options.map(renderRow).join('\n')}`,
   );
   const page = [
     '# Operator flags',
@@ -176,7 +177,7 @@ export function renderFlagReference(): string {
   return `${page.join('\n\n')}\n`;
 }
 
-function collect(value: string, previous: readonly string[] = []): string[] {
+function collectRepeated(value: string, previous: readonly string[] = []): string[] {
   return [...previous, value];
 }
 
@@ -192,7 +193,7 @@ function parseNamespace(text: string): string {
   );
 }
 
-function integerFrom(minimum: number): (text: string) => number {
+function integerParser(minimum: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
     if (Number.isInteger(value) && value >= minimum) return value;

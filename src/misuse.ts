@@ -1,2 +1,2 @@
 /** An invalid use of the command line. The message explains how to correct it. */
-export class Misuse extends Error {}
+export class UsageError extends Error {}

@@ -3,7 +3,7 @@ import { analyse } from 'scslre';
 import { expect, it } from 'vitest';
 
 /** Regular expressions of the source, by the place where they stand. */
-function patterns(): Map<string, RegExp> {
+function findRegexLiterals(): Map<string, RegExp> {
   const literal =
     /(?<=(?:[(,=:!&|?[{>]|^|return)\s*)\/(?![*/])((?:[^/\\\n[]|\\.|\[(?:[^\]\\\n]|\\.)*\])+)\/([dgimsuvy]*)/g;
   const found = new Map<string, RegExp>();
@@ -32,7 +32,7 @@ it.each([
 
 // One thread serves all namespaces, so a slow match on user input would block every other user.
 it('finds no regular expression with super-linear run time in the operator', () => {
-  const all = patterns();
-  expect(all.size).toBeGreaterThan(80);
-  expect([...all].filter(([, pattern]) => isSuperLinear(pattern)).map(([place]) => place)).toEqual([]);
+  const regexes = findRegexLiterals();
+  expect(regexes.size).toBeGreaterThan(80);
+  expect([...regexes].filter(([, pattern]) => isSuperLinear(pattern)).map(([location]) => location)).toEqual([]);
 });

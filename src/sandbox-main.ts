@@ -4,21 +4,21 @@ import { join } from 'node:path';
 import { parse, parseAllDocuments, stringify } from 'yaml';
 import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from './kube/object.ts';
 import type { Clock } from './kube/ports.ts';
-import { crdFor } from './machines/engine/documents/crd.ts';
-import type { Kind } from './machines/engine/kind.ts';
-import type { Settings } from './machines/engine/scope.ts';
+import { buildCrd } from './machines/engine/documents/crd.ts';
+import type { KindDefinition } from './machines/engine/kind.ts';
+import type { OperatorConfig } from './machines/engine/scope.ts';
 import { LeaderElector } from './runtime/lease.ts';
-import { runInCluster } from './runtime/main.ts';
+import { runOperatorProcess } from './runtime/main.ts';
 import { systemClock, systemRandom } from './runtime/system.ts';
-import { startHttp } from './sandbox/http/server.ts';
-import { startWorld, type World } from './sandbox/world.ts';
-import { dryRunBy, everybody } from './web/access/access.ts';
-import { diagramFolder } from './web/diagrams.ts';
-import { mountWeb } from './web/web.ts';
+import { startSandboxHttpServer } from './sandbox/http/server.ts';
+import { startSimulatedCluster, type SimulatedCluster } from './sandbox/world.ts';
+import { createDryRunPatch, loopbackAuthenticator } from './web/access/access.ts';
+import { findDiagramDirectory } from './web/diagrams.ts';
+import { mountWebUiAndApi } from './web/web.ts';
 
-export interface SandboxRun {
-  readonly kinds: readonly Kind[];
-  readonly settings: Settings;
+export interface SandboxOptions {
+  readonly kinds: readonly KindDefinition[];
+  readonly settings: OperatorConfig;
   readonly workers: number;
   /** YAML to apply instead of the folder samples: files and folders. */
   readonly files: readonly string[];
@@ -43,29 +43,36 @@ const ownNamespace = 'openstack-operator';
  * A simulated cluster with an API on loopback, and the operator beside it, which knows it as any other cluster. Applies
  * the files and tells what happens. Ctrl-C leaves nothing.
  */
-export async function runInSandbox(options: SandboxRun): Promise<number> {
+export async function runInSandbox(options: SandboxOptions): Promise<number> {
   const clock = systemClock;
-  const begun = clock.monotonic();
-  const tell = (line: string): void => void process.stdout.write(`${seconds(clock.monotonic() - begun)}  ${line}\n`);
-  const say = options.quiet ? (): void => {} : tell;
-  const resources = read((options.files.length > 0 ? options.files : [samples]).flatMap(filesIn));
-  const nodes = Array.from({ length: options.nodes }, (_, at) => ({
-    name: `sandbox-node${at === 0 ? '' : `-${at + 1}`}`,
+  const startTime = clock.monotonic();
+  const printLine = (line: string): void =>
+    void process.stdout.write(`${formatSeconds(clock.monotonic() - startTime)}  ${line}\n`);
+  const printProgress = options.quiet ? (): void => {} : printLine;
+  const resources = readManifests((options.files.length > 0 ? options.files : [samplesDir]).flatMap(listManifestFiles));
+  const nodes = Array.from({ length: options.nodes }, (_, index) => ({
+    name: `sandbox-node${index === 0 ? '' : `-${index + 1}`}`,
   }));
-  const world = startWorld({ clock, random: systemRandom, delays: 'real-looking', speed: () => options.speed, nodes });
-  let refused = false;
-  const folder = mkdtempSync(join(tmpdir(), 'openstack-sandbox-'));
+  const world = startSimulatedCluster({
+    clock,
+    random: systemRandom,
+    delays: 'real-looking',
+    speed: () => options.speed,
+    nodes,
+  });
+  let hasApplyFailed = false;
+  const tempDir = mkdtempSync(join(tmpdir(), 'openstack-sandbox-'));
   try {
-    const api = await startHttp({ world, port: options.apiPort });
+    const api = await startSandboxHttpServer({ world, port: options.apiPort });
     try {
-      const kubeconfig = join(folder, 'kubeconfig');
-      writeFileSync(kubeconfig, kubeconfigFor(api.url), { mode: 0o600 });
-      tell(`Started a simulated Kubernetes cluster at ${api.url} (local access only)`);
+      const kubeconfig = join(tempDir, 'kubeconfig');
+      writeFileSync(kubeconfig, renderKubeconfig(api.url), { mode: 0o600 });
+      printLine(`Started a simulated Kubernetes cluster at ${api.url} (local access only)`);
       process.stdout.write(usageHint(kubeconfig));
-      const wanted = await furnish(world, options, resources);
-      const done = new AbortController();
-      const life = showLife(world, done.signal);
-      const code = await runInCluster({
+      const manifests = await prepareCluster(world, options, resources);
+      const shutdown = new AbortController();
+      const heartbeat = renewOperatorLease(world, shutdown.signal);
+      const code = await runOperatorProcess({
         ...options,
         kubeconfig,
         identity: 'sandbox',
@@ -75,52 +82,52 @@ export async function runInSandbox(options: SandboxRun): Promise<number> {
         httpHost: '127.0.0.1',
         logLevel: options.quiet ? 'error' : 'warn',
         logFormat: 'text',
-        signal: done.signal,
+        signal: shutdown.signal,
         // Only this machine can come here, and there is nothing on it to steal.
-        pages: {
+        webUi: {
           mount: (app, view, client) =>
-            mountWeb(app, {
+            mountWebUiAndApi(app, {
               view,
               clock,
-              access: everybody,
-              dryRunFor: () => dryRunBy(client),
-              epoch: epochFor(clock),
-              folder: diagramFolder(),
+              authenticate: loopbackAuthenticator,
+              dryRunFor: () => createDryRunPatch(client),
+              epoch: createEpoch(clock),
+              folder: findDiagramDirectory(),
             }),
         },
         // The log has warned of an outage, as of everything that fails.
-        onPassage: (cr, { from, to, why }) => {
-          if (to !== 'Degraded') say(`${cr.kind}/${cr.metadata.name}  ${from} → ${to}: ${why}`);
+        onTransition: (cr, { from, to, why }) => {
+          if (to !== 'Degraded') printProgress(`${cr.kind}/${cr.metadata.name}  ${from} → ${to}: ${why}`);
         },
-        onUp: (url) => {
-          tell(`Web UI: ${url}`);
-          applyAll(world, wanted, say).then(
+        onListening: (url) => {
+          printLine(`Web UI: ${url}`);
+          applyAll(world, manifests, printProgress).then(
             () =>
-              whenReady(world, wanted, () => {
+              onAllReady(world, manifests, () => {
                 const count = options.kinds.flatMap(({ type }) => world.api.store.list(type)).length;
-                say(
+                printProgress(
                   `${count === 1 ? 'The resource is' : `All ${count} resources are`} Ready${options.once ? '' : '. Press Ctrl+C to stop the sandbox.'}`,
                 );
-                world.faults.warnings.forEach(say);
-                if (options.once) done.abort();
+                world.faults.warnings.forEach(printProgress);
+                if (options.once) shutdown.abort();
               }),
             (error: unknown) => {
               process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
-              refused = true;
-              done.abort();
+              hasApplyFailed = true;
+              shutdown.abort();
             },
           );
         },
       });
-      done.abort();
-      await life;
-      return refused ? 1 : code;
+      shutdown.abort();
+      await heartbeat;
+      return hasApplyFailed ? 1 : code;
     } finally {
       await api.close();
     }
   } finally {
     world.stop();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(tempDir, { recursive: true, force: true });
   }
 }
 
@@ -135,8 +142,8 @@ function usageHint(kubeconfig: string): string {
 }
 
 /** A Lease, by which who asks knows that the operator is there. Nothing hangs on it: a computer may sleep for a night. */
-async function showLife(world: World, signal: AbortSignal): Promise<void> {
-  const nothing = (): void => {};
+async function renewOperatorLease(world: SimulatedCluster, signal: AbortSignal): Promise<void> {
+  const noop = (): void => {};
   const elector = new LeaderElector({
     client: world.client(),
     clock: systemClock,
@@ -144,61 +151,69 @@ async function showLife(world: World, signal: AbortSignal): Promise<void> {
     namespace: ownNamespace,
     name: ownNamespace,
     identity: 'sandbox',
-    onGained: nothing,
-    onLost: nothing,
-    onError: nothing,
+    onStartedLeading: noop,
+    onStoppedLeading: noop,
+    onError: noop,
   });
   while (!signal.aborted) await elector.run(signal);
 }
 
-interface Wanted {
+interface TypedManifest {
   readonly type: ResourceType;
   readonly object: KubeObject;
 }
 
 /** Namespaces, CRDs and the faults to begin with; resolves to what is to be applied. */
-async function furnish(world: World, options: SandboxRun, resources: readonly KubeObject[]): Promise<Wanted[]> {
+async function prepareCluster(
+  world: SimulatedCluster,
+  options: SandboxOptions,
+  resources: readonly KubeObject[],
+): Promise<TypedManifest[]> {
   const admin = world.client({ manager: 'kubectl' });
   for (const name of [namespace, ownNamespace]) {
     await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
   }
-  for (const kind of options.kinds) await admin.create(Builtin.CustomResourceDefinition, crdFor(kind));
-  const wanted = resources.map((resource) => typed(options.kinds, resource));
-  options.faults.forEach((fault) => world.faults.begin(fault));
-  return wanted;
+  for (const kind of options.kinds) await admin.create(Builtin.CustomResourceDefinition, buildCrd(kind));
+  const manifests = resources.map((resource) => resolveManifestType(options.kinds, resource));
+  options.faults.forEach((fault) => world.faults.inject(fault));
+  return manifests;
 }
 
-async function applyAll(world: World, wanted: readonly Wanted[], say: (line: string) => void): Promise<void> {
+async function applyAll(
+  world: SimulatedCluster,
+  manifests: readonly TypedManifest[],
+  printProgress: (line: string) => void,
+): Promise<void> {
   const admin = world.client({ manager: 'kubectl' });
-  for (const { type, object } of wanted) {
+  for (const { type, object } of manifests) {
     await admin.apply(type, object);
-    say(`${object.kind}/${object.metadata.name}  applied`);
+    printProgress(`${object.kind}/${object.metadata.name}  applied`);
   }
 }
 
 /** Calls `then` once, when all of them are Ready for the first time. */
-function whenReady(world: World, wanted: readonly Wanted[], then: () => void): void {
-  const isReady = ({ type, object: { metadata } }: Wanted): boolean => {
+function onAllReady(world: SimulatedCluster, manifests: readonly TypedManifest[], callback: () => void): void {
+  const isReady = ({ type, object: { metadata } }: TypedManifest): boolean => {
     const live = world.api.find(type, { namespace: metadata.namespace ?? namespace, name: metadata.name });
     const { conditions = [] } = (live?.['status'] ?? {}) as { conditions?: { type: string; status: string }[] };
     return conditions.some(({ type: name, status }) => name === 'Ready' && status === 'True');
   };
-  const crs = wanted.filter(({ type }) => type.group !== '');
-  const end = world.api.store.subscribe(undefined, () => {
+  const crs = manifests.filter(({ type }) => type.group !== '');
+  const unsubscribe = world.api.store.subscribe(undefined, () => {
     if (!crs.every(isReady)) return;
-    end();
+    unsubscribe();
     // The transition that made the last one Ready is told first.
-    systemClock.after(50, then);
+    systemClock.after(50, callback);
   });
 }
 
 /** Tells this process from one before or after it on the same port. */
-function epochFor(clock: Clock): string {
+function createEpoch(clock: Clock): string {
   return clock.now().toString(36);
 }
 
 /** For kubectl; there is nothing secret in it. */
-function kubeconfigFor(server: string): string {
+function renderKubeconfig(server: string): string {
   return stringify({
     apiVersion: 'v1',
     kind: 'Config',
@@ -209,22 +224,29 @@ function kubeconfigFor(server: string): string {
   });
 }
 
-const samples = join(import.meta.dirname, '..', 'samples');
+const samplesDir = join(import.meta.dirname, '..', 'samples');
 
 /** As kubectl takes a path: of a folder what its kustomization lists, without one every YAML in it. */
-function filesIn(path: string): string[] {
+function listManifestFiles(path: string): string[] {
   if (!existsSync(path)) throw new Error(`--file: ${path} does not exist (working directory: ${process.cwd()})`);
   if (!statSync(path).isDirectory()) return [path];
-  const list = join(path, 'kustomization.yaml');
-  if (!existsSync(list)) {
+  const kustomizationPath = join(path, 'kustomization.yaml');
+  if (!existsSync(kustomizationPath)) {
     const names = readdirSync(path).filter((name) => /\.ya?ml$/.test(name));
     return names.sort().map((name) => join(path, name));
   }
-  const { apiVersion: _, kind: __, resources = [], ...others } = parse(readFileSync(list, 'utf8')) as Kustomization;
-  const [other] = Object.keys(others);
-  if (other !== undefined)
-    throw new Error(`${list}: the sandbox does not support the Kustomize field '${other}'. Use only 'resources'`);
-  return resources.flatMap((resource) => filesIn(join(path, resource)));
+  const {
+    apiVersion: _,
+    kind: __,
+    resources = [],
+    ...unsupportedFields
+  } = parse(readFileSync(kustomizationPath, 'utf8')) as Kustomization;
+  const [unsupportedField] = Object.keys(unsupportedFields);
+  if (unsupportedField !== undefined)
+    throw new Error(
+      `${kustomizationPath}: the sandbox does not support the Kustomize field '${unsupportedField}'. Use only 'resources'`,
+    );
+  return resources.flatMap((resource) => listManifestFiles(join(path, resource)));
 }
 
 interface Kustomization {
@@ -233,11 +255,11 @@ interface Kustomization {
   readonly resources?: readonly string[];
 }
 
-function read(files: readonly string[]): KubeObject[] {
+function readManifests(files: readonly string[]): KubeObject[] {
   return files.flatMap((file) =>
     parseAllDocuments(readFileSync(file, 'utf8'), { logLevel: 'error' }).flatMap((document) => {
-      const [problem] = document.errors;
-      if (problem !== undefined) throw new Error(`${file}: ${problem.message}`);
+      const [parseError] = document.errors;
+      if (parseError !== undefined) throw new Error(`${file}: ${parseError.message}`);
       const object: unknown = document.toJS({ maxAliasCount: 100 });
       if (object === null) return [];
       const { kind, items, metadata } = object as Partial<KubeObject> & { items?: readonly KubeObject[] };
@@ -250,13 +272,15 @@ function read(files: readonly string[]): KubeObject[] {
   );
 }
 
-function typed(kinds: readonly Kind[], object: KubeObject): Wanted {
+function resolveManifestType(kinds: readonly KindDefinition[], object: KubeObject): TypedManifest {
   const types = [...kinds.map((kind) => kind.type), ...Object.values<ResourceType>(Builtin)];
-  const type = types.find((one) => one.kind === object.kind && apiVersionOf(one) === object.apiVersion);
+  const type = types.find(
+    (candidate) => candidate.kind === object.kind && apiVersionOf(candidate) === object.apiVersion,
+  );
   if (type === undefined) {
-    const known = types.map((one) => `${one.kind} (${apiVersionOf(one)})`).join(', ');
+    const supportedKinds = types.map((candidate) => `${candidate.kind} (${apiVersionOf(candidate)})`).join(', ');
     throw new Error(
-      `${object.kind}/${object.metadata.name}: the sandbox does not support the kind ${object.kind} in ${object.apiVersion}. Supported kinds: ${known}`,
+      `${object.kind}/${object.metadata.name}: the sandbox does not support the kind ${object.kind} in ${object.apiVersion}. Supported kinds: ${supportedKinds}`,
     );
   }
   const metadata = type.namespaced
@@ -265,6 +289,6 @@ function typed(kinds: readonly Kind[], object: KubeObject): Wanted {
   return { type, object: { ...object, metadata } };
 }
 
-function seconds(ms: number): string {
+function formatSeconds(ms: number): string {
   return `${(ms / 1000).toFixed(1).padStart(6)} s`;
 }

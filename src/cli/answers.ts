@@ -1,58 +1,71 @@
 import type { KubeObject } from '../kube/object.ts';
-import { storedStatus } from '../machines/engine/status/stored.ts';
-import { adviceFor, type Advice } from '../web/advice.ts';
-import { causeOf, objectOf, wayFrom, type Cause, type Ref } from '../web/cause.ts';
-import { lastChange, lastRotation, type Change } from '../web/past/changes.ts';
-import { messageOf, type Summary } from '../web/instances.ts';
-import { keyFor } from '../web/keys.ts';
-import { lacksAmong } from '../web/lacks.ts';
-import { isMadeBy, stagesOf } from '../web/made.ts';
-import type { Entry } from './cloud.ts';
-import { homeOf } from './operator.ts';
+import { readStoredStatus } from '../machines/engine/status/stored.ts';
+import { buildSuggestedAction, type SuggestedAction } from '../web/advice.ts';
+import {
+  findRootCause,
+  getBlockingObject,
+  followBlockingChain,
+  type RootCause,
+  type ResourceRef,
+} from '../web/cause.ts';
+import { findLastSpecWrite, findLastRotationRequest, type FieldManagerWrite } from '../web/past/changes.ts';
+import { getStatusMessage, type ResourceSummary } from '../web/instances.ts';
+import { formatResourceKey } from '../web/keys.ts';
+import { collectUniqueWarnings } from '../web/lacks.ts';
+import { isControlledBy, groupOwnedResourcesByStep } from '../web/made.ts';
+import type { ResourceEntry } from './cloud.ts';
+import { getOperatorNamespace } from './operator.ts';
 import type { PodReport } from './pod.ts';
 
 /** Why a resource is where it is, from its status alone: it can be said while the operator is away. */
-export interface Why {
+export interface ResourceDiagnosis {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
-  readonly health: Summary['health'];
+  readonly health: ResourceSummary['health'];
   readonly state: string;
   readonly since?: string;
-  readonly available: Summary['available'];
+  readonly available: ResourceSummary['available'];
   readonly message: string;
   readonly steps: readonly { readonly name: string; readonly done: boolean; readonly message: string }[];
   readonly failures: number;
   readonly retryAt?: string;
   /** The object that decides, as Kind/name; the way to where that ends is `cause`. */
   readonly blockedBy?: string;
-  readonly cause?: Cause;
+  readonly cause?: RootCause;
   /** Where the way ends: what is wrong there, since when, and who has to act. */
-  readonly root?: Summary['cause'];
+  readonly root?: ResourceSummary['cause'];
   /** The Pod where the way ends, as it is now. */
   readonly pod?: PodReport;
   /** Since when that resource is no longer Ready; absent of one that has never been. */
   readonly wasReadyUntil?: string;
   /** The last write of its spec, or when a rotation was asked for; absent where it has been Ready since. */
-  readonly changed?: Change & { readonly what: 'spec' | 'rotation' };
+  readonly changed?: FieldManagerWrite & { readonly what: 'spec' | 'rotation' };
   /** All that wait for it, whether at once or by way of others. */
   readonly blocks: readonly string[];
   /** Others that the same object holds. */
   readonly similar: readonly string[];
-  readonly advice?: Advice;
+  readonly advice?: SuggestedAction;
 }
 
-export function whyOf(entry: Entry, all: readonly Entry[], pod?: PodReport): Why {
+export function diagnoseResource(
+  entry: ResourceEntry,
+  entries: readonly ResourceEntry[],
+  pod?: PodReport,
+): ResourceDiagnosis {
   const { kind, cr, summary } = entry;
-  const conditions = storedStatus(cr)?.conditions ?? [];
-  const find = (ref: Ref) => beside(all, summary.namespace, ref)?.summary;
-  const cause = causeOf(summary, find);
-  const end = rootOf(entry, all);
-  const object = summary.ready === 'True' ? undefined : summary.cause;
-  const advice = adviceFor(withPod(end.summary, pod), { container: pod?.container, operator: homeOf(cr) });
+  const conditions = readStoredStatus(cr)?.conditions ?? [];
+  const find = (ref: ResourceRef) => findEntry(entries, summary.namespace, ref)?.summary;
+  const cause = findRootCause(summary, find);
+  const rootEntry = findRootCauseEntry(entry, entries);
+  const blocker = summary.ready === 'True' ? undefined : summary.cause;
+  const advice = buildSuggestedAction(withPodCause(rootEntry.summary, pod), {
+    container: pod?.container,
+    operator: getOperatorNamespace(cr),
+  });
   const { namespace, name, health, state, since, available, failures, retryAt } = summary;
-  const wasReadyUntil = summary.ready === 'True' ? undefined : endOfReady(end);
-  const changed = changeOf(end, all);
+  const wasReadyUntil = summary.ready === 'True' ? undefined : findReadyEndTime(rootEntry);
+  const changed = findRecentChange(rootEntry, entries);
   return {
     kind: summary.kind,
     namespace,
@@ -61,7 +74,7 @@ export function whyOf(entry: Entry, all: readonly Entry[], pod?: PodReport): Why
     state,
     ...(since === undefined ? {} : { since }),
     available,
-    message: messageOf(summary),
+    message: getStatusMessage(summary),
     steps: kind.stepNames.flatMap((step) => {
       const condition = conditions.find(({ type }) => type === step);
       return condition === undefined
@@ -70,25 +83,27 @@ export function whyOf(entry: Entry, all: readonly Entry[], pod?: PodReport): Why
     }),
     failures,
     ...(retryAt === undefined ? {} : { retryAt }),
-    ...(object === undefined ? {} : { blockedBy: `${object.kind}/${object.name}` }),
+    ...(blocker === undefined ? {} : { blockedBy: `${blocker.kind}/${blocker.name}` }),
     ...(cause === undefined ? {} : { cause }),
-    ...(end.summary.cause === undefined || summary.ready === 'True' ? {} : { root: end.summary.cause }),
+    ...(rootEntry.summary.cause === undefined || summary.ready === 'True' ? {} : { root: rootEntry.summary.cause }),
     ...(pod === undefined ? {} : { pod }),
     ...(wasReadyUntil === undefined ? {} : { wasReadyUntil }),
     ...(changed === undefined ? {} : { changed }),
-    blocks: all.filter((other) => other !== entry && isHeldBy(other, entry, all)).map(nameOf),
+    blocks: entries.filter((other) => other !== entry && isBlockedBy(other, entry, entries)).map(kindAndName),
     similar: [],
     ...(advice === undefined || summary.ready === 'True' ? {} : { advice }),
   };
 }
 
 /** What a cloud cannot do though all of it may be Ready. */
-export function lacksIn(entries: readonly Entry[]): string[] {
-  return lacksAmong(entries).map(({ of, message }) => `${of.kind}/${of.metadata.name}: ${message}`);
+export function listMissingCapabilities(entries: readonly ResourceEntry[]): string[] {
+  return collectUniqueWarnings(entries).map(
+    ({ resource, message }) => `${resource.kind}/${resource.metadata.name}: ${message}`,
+  );
 }
 
 /** The Pod tells more than its workload; one whose node is lost is another matter than what its status gives. */
-function withPod(summary: Summary, pod: PodReport | undefined): Summary {
+function withPodCause(summary: ResourceSummary, pod: PodReport | undefined): ResourceSummary {
   const { cause } = summary;
   if (cause === undefined || pod === undefined) return summary;
   const reason = pod.lostNode === undefined || cause.reason === 'MemberMissing' ? cause.reason : 'PodStuckTerminating';
@@ -96,13 +111,16 @@ function withPod(summary: Summary, pod: PodReport | undefined): Summary {
 }
 
 /** The resource where the way ends that begins at this one; mostly itself. */
-export function rootOf(entry: Entry, all: readonly Entry[]): Entry {
-  const last = wayFrom(entry.summary, (ref) => beside(all, entry.summary.namespace, ref)?.summary).at(-1);
-  return all.find(({ summary }) => summary === last) ?? entry;
+export function findRootCauseEntry(entry: ResourceEntry, entries: readonly ResourceEntry[]): ResourceEntry {
+  const rootSummary = followBlockingChain(
+    entry.summary,
+    (ref) => findEntry(entries, entry.summary.namespace, ref)?.summary,
+  ).at(-1);
+  return entries.find(({ summary }) => summary === rootSummary) ?? entry;
 }
 
 /** What is wrong once is told once: of those that the same object holds, the same lost node or too few of them, the first. */
-export function mergedAlike(roots: readonly Why[]): Why[] {
+export function mergeDiagnosesByCause(roots: readonly ResourceDiagnosis[]): ResourceDiagnosis[] {
   const groups = Map.groupBy(roots, ({ namespace, root, pod, kind, name }) => {
     if (pod?.lostNode !== undefined) return `Node/${pod.lostNode.name}`;
     if (root === undefined) return `${namespace}/${kind}/${name}`;
@@ -110,66 +128,80 @@ export function mergedAlike(roots: readonly Why[]): Why[] {
   });
   return [...groups.values()].flatMap(([first, ...others]) => {
     if (first === undefined) return [];
-    const blocks = new Set([first, ...others].flatMap((why) => why.blocks));
+    const blocks = new Set([first, ...others].flatMap((diagnosis) => diagnosis.blocks));
     return [{ ...first, blocks: [...blocks], similar: others.map(({ kind, name }) => `${kind}/${name}`) }];
   });
 }
 
-function isHeldBy(other: Entry, entry: Entry, all: readonly Entry[]): boolean {
+function isBlockedBy(other: ResourceEntry, entry: ResourceEntry, entries: readonly ResourceEntry[]): boolean {
   if (other.summary.namespace !== entry.summary.namespace) return false;
-  return wayFrom(other.summary, (ref) => beside(all, other.summary.namespace, ref)?.summary).includes(entry.summary);
+  return followBlockingChain(
+    other.summary,
+    (ref) => findEntry(entries, other.summary.namespace, ref)?.summary,
+  ).includes(entry.summary);
 }
 
-function nameOf({ summary }: Entry): string {
+function kindAndName({ summary }: ResourceEntry): string {
   return `${summary.kind}/${summary.name}`;
 }
 
-function endOfReady({ cr, summary }: Entry): string | undefined {
-  const status = storedStatus(cr);
+function findReadyEndTime({ cr, summary }: ResourceEntry): string | undefined {
+  const status = readStoredStatus(cr);
   if (status === undefined || summary.ready === 'True') return undefined;
-  const last = status.outages?.at(-1);
-  if (last !== undefined && last.endTime === undefined && last.startTime !== undefined) return last.startTime;
+  const lastOutage = status.outages?.at(-1);
+  if (lastOutage !== undefined && lastOutage.endTime === undefined && lastOutage.startTime !== undefined)
+    return lastOutage.startTime;
   const since = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionTime;
   // One that was made anew over what the last has left is Degraded from its first moment.
   const isNew = Date.parse(since ?? '') - Date.parse(cr.metadata.creationTimestamp ?? '') < 5_000;
-  const hasBeen = status.state === 'Degraded' || status.machine.history.some(({ to }) => to === 'Ready');
-  return hasBeen && !isNew ? since : undefined;
+  const hasBeenReady = status.state === 'Degraded' || status.machine.history.some(({ to }) => to === 'Ready');
+  return hasBeenReady && !isNew ? since : undefined;
 }
 
 /** What another resource makes of it is changed by way of that one. */
-function changeOf({ cr, summary }: Entry, all: readonly Entry[]): Why['changed'] {
-  const [spec, rotation] = [lastChange(cr), lastRotation(cr)];
+function findRecentChange(
+  { cr, summary }: ResourceEntry,
+  entries: readonly ResourceEntry[],
+): ResourceDiagnosis['changed'] {
+  const [spec, rotation] = [findLastSpecWrite(cr), findLastRotationRequest(cr)];
   const isRotation = rotation !== undefined && (spec === undefined || spec.at < rotation.at);
   const change = isRotation ? { ...rotation, what: 'rotation' as const } : spec && { ...spec, what: 'spec' as const };
   // The server notes seconds.
-  if (change === undefined || Date.parse(change.at) <= lastReady(cr)) return undefined;
+  if (change === undefined || Date.parse(change.at) <= lastReadyTimeMs(cr)) return undefined;
   const { owner, namespace } = summary;
   if (owner === undefined || isRotation) return change;
-  const maker = beside(all, namespace, owner);
-  const by = maker && lastChange(maker.cr)?.by;
+  const ownerEntry = findEntry(entries, namespace, owner);
+  const by = ownerEntry && findLastSpecWrite(ownerEntry.cr)?.by;
   return { ...change, by: `${by === undefined ? '' : `${by} in `}${owner.kind}/${owner.name}` };
 }
 
 /** When it was last found Ready; its machine passes through that state on its way to Degraded, too. */
-function lastReady(cr: KubeObject): number {
-  const { machine, conditions = [] } = storedStatus(cr) ?? {};
+function lastReadyTimeMs(cr: KubeObject): number {
+  const { machine, conditions = [] } = readStoredStatus(cr) ?? {};
   const ready = conditions.find(({ type }) => type === 'Ready');
-  const end = ready?.status === 'False' ? Date.parse(ready.lastTransitionTime) : Infinity;
-  return Date.parse(machine?.history.findLast(({ to, at }) => to === 'Ready' && Date.parse(at) <= end)?.at ?? '');
+  const readyUntilMs = ready?.status === 'False' ? Date.parse(ready.lastTransitionTime) : Infinity;
+  return Date.parse(
+    machine?.history.findLast(({ to, at }) => to === 'Ready' && Date.parse(at) <= readyUntilMs)?.at ?? '',
+  );
 }
 
 /** The resource of that name in a namespace. */
-function beside(all: readonly Entry[], namespace: string, { kind, name }: Ref): Entry | undefined {
-  const known = places.get(all) ?? new Map(all.map((entry) => [keyFor(entry.summary), entry]));
-  places.set(all, known);
-  return known.get(keyFor({ kind, namespace, name }));
+function findEntry(
+  entries: readonly ResourceEntry[],
+  namespace: string,
+  { kind, name }: ResourceRef,
+): ResourceEntry | undefined {
+  const entriesByKey =
+    entryIndexCache.get(entries) ?? new Map(entries.map((entry) => [formatResourceKey(entry.summary), entry]));
+  entryIndexCache.set(entries, entriesByKey);
+  return entriesByKey.get(formatResourceKey({ kind, namespace, name }));
 }
 
 /** Each is looked for many times in the same cloud. */
-const places = new WeakMap<readonly Entry[], ReadonlyMap<string, Entry>>();
+const entryIndexCache = new WeakMap<readonly ResourceEntry[], ReadonlyMap<string, ResourceEntry>>();
 
 /** A resource, and what it is made of and built on, down to what holds it. */
-export interface Trace {
+export interface DependencyTree {
   readonly kind: string;
   readonly name: string;
   /** Of the resource above, that makes it. */
@@ -181,30 +213,38 @@ export interface Trace {
   readonly exists: boolean;
   /** It stands further above with all that is below it. */
   readonly again?: boolean;
-  readonly uses: readonly Trace[];
+  readonly uses: readonly DependencyTree[];
   /** Where no resource below it holds it: the object that does, as Kind/name. */
   readonly blockedBy?: string;
 }
 
 /** All that the resource itself is made of and built on; further below only what is not Ready, and each once. */
-export function traceOf(entry: Entry, all: readonly Entry[]): Trace {
-  return traced(entry, all, new Set());
+export function buildDependencyTree(entry: ResourceEntry, entries: readonly ResourceEntry[]): DependencyTree {
+  return buildSubtree(entry, entries, new Set());
 }
 
-function traced(entry: Entry, all: readonly Entry[], seen: Set<Entry>): Trace {
-  const isFirst = seen.size === 0;
-  const isShut = !isFirst && (seen.has(entry) || entry.summary.ready === 'True');
+function buildSubtree(
+  entry: ResourceEntry,
+  entries: readonly ResourceEntry[],
+  seen: Set<ResourceEntry>,
+): DependencyTree {
+  const isRoot = seen.size === 0;
+  const isCollapsed = !isRoot && (seen.has(entry) || entry.summary.ready === 'True');
   const { kind, name, namespace, health, state, waitingFor, ready } = entry.summary;
-  const isAgain = seen.has(entry);
+  const isRepeated = seen.has(entry);
   seen.add(entry);
-  const uses = (isShut ? [] : belowOf(entry, all)).flatMap(({ step, ...ref }): Trace[] => {
-    const found = beside(all, namespace, ref);
-    const under = step === undefined ? {} : { step };
-    if (found === undefined) return [{ ...ref, ...under, exists: false, uses: [] }];
-    return isFirst || found.summary.ready !== 'True' ? [{ ...traced(found, all, seen), ...under }] : [];
-  });
-  const object = isAgain || ready === 'True' ? undefined : objectOf(entry.summary);
-  const isBelow = object !== undefined && uses.some((used) => used.kind === object.kind && used.name === object.name);
+  const uses = (isCollapsed ? [] : listComponentsAndDependencies(entry, entries)).flatMap(
+    ({ step, ...ref }): DependencyTree[] => {
+      const found = findEntry(entries, namespace, ref);
+      const stepField = step === undefined ? {} : { step };
+      if (found === undefined) return [{ ...ref, ...stepField, exists: false, uses: [] }];
+      return isRoot || found.summary.ready !== 'True' ? [{ ...buildSubtree(found, entries, seen), ...stepField }] : [];
+    },
+  );
+  const blocker = isRepeated || ready === 'True' ? undefined : getBlockingObject(entry.summary);
+  const isBlockerInTree =
+    blocker !== undefined &&
+    uses.some((dependency) => dependency.kind === blocker.kind && dependency.name === blocker.name);
   return {
     kind,
     name,
@@ -212,30 +252,33 @@ function traced(entry: Entry, all: readonly Entry[], seen: Set<Entry>): Trace {
     state,
     ...(waitingFor === undefined ? {} : { waitingFor }),
     exists: true,
-    ...(isAgain ? { again: true } : {}),
+    ...(isRepeated ? { again: true } : {}),
     uses,
-    ...(object === undefined || isBelow ? {} : { blockedBy: `${object.kind}/${object.name}` }),
+    ...(blocker === undefined || isBlockerInTree ? {} : { blockedBy: `${blocker.kind}/${blocker.name}` }),
   };
 }
 
 /** What it is made of, step by step, and what it is built on. */
-function belowOf(entry: Entry, all: readonly Entry[]): (Ref & { readonly step?: string })[] {
+function listComponentsAndDependencies(
+  entry: ResourceEntry,
+  entries: readonly ResourceEntry[],
+): (ResourceRef & { readonly step?: string })[] {
   const { kind, cr } = entry;
-  const made = all.filter((other) => isMadeBy(other.cr, cr));
+  const components = entries.filter((other) => isControlledBy(other.cr, cr));
   return [
-    ...stagesOf(kind, cr, made).flatMap(({ step, members }) =>
-      members.map(({ kind: of, name }) => ({ kind: of, name, step })),
+    ...groupOwnedResourcesByStep(kind, cr, components).flatMap(({ step, members }) =>
+      members.map(({ kind: memberKind, name }) => ({ kind: memberKind, name, step })),
     ),
-    ...usesOf(entry),
+    ...listDependencyRefs(entry),
   ];
 }
 
 /** The resources of its namespace that it is built on, there or not. */
-export function usesOf({ kind, cr }: Entry): Ref[] {
+export function listDependencyRefs({ kind, cr }: ResourceEntry): ResourceRef[] {
   const parsed = kind.declaration.spec.safeParse(cr['spec'] ?? {});
   if (!parsed.success) return [];
-  return Object.values(kind.plan.uses ?? {}).flatMap((use) => {
-    const name = use.ref(parsed.data);
-    return name === undefined ? [] : [{ kind: use.kind, name }];
+  return Object.values(kind.plan.dependencies ?? {}).flatMap((dependency) => {
+    const name = dependency.ref(parsed.data);
+    return name === undefined ? [] : [{ kind: dependency.kind, name }];
   });
 }

@@ -1,13 +1,13 @@
 import type { Writable } from 'node:stream';
 import type { KubeClient } from '../kube/client.ts';
 import type { Clock } from '../kube/ports.ts';
-import type { Kind } from '../machines/engine/kind.ts';
-import type { Geometry } from '../web/diagram/geometry.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import type { DiagramLayout } from '../web/diagram/geometry.ts';
 
 /** What the program needs of the world. */
-export interface Cli {
-  readonly kinds: readonly Kind[];
-  readonly diagrams: ReadonlyMap<string, Geometry>;
+export interface CliEnvironment {
+  readonly kinds: readonly KindDefinition[];
+  readonly diagrams: ReadonlyMap<string, DiagramLayout>;
   readonly connect: (options: {
     kubeconfig?: string;
     context?: string;
@@ -23,14 +23,14 @@ export interface Cli {
     output?: Writable & { readonly fd: number },
   ) => Promise<{ code: number; tail: string }>;
   /** What kubectl prints, and what it complains of after that. */
-  readonly answerOf: (args: readonly string[]) => Promise<string>;
+  readonly captureKubectl: (args: readonly string[]) => Promise<string>;
   /** Whether a person says yes; false where nobody can be asked. */
-  readonly ask: (question: string) => Promise<boolean>;
+  readonly prompt: (question: string) => Promise<boolean>;
   /** Whether a page of ours is there. */
-  readonly answers: (url: string) => Promise<boolean>;
+  readonly isWebUiReachable: (url: string) => Promise<boolean>;
   readonly clock: Clock;
   readonly print: (text: string) => void;
   /** Whether a person sees what is printed; else it goes into a file or another program. */
   readonly isTerminal: boolean;
-  readonly complain: (text: string) => void;
+  readonly printError: (text: string) => void;
 }

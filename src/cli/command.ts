@@ -1,7 +1,7 @@
 /** The building blocks of a command. Each file in `commands/` exports one definition, and `run.ts` registers them. */
 import { InvalidArgumentError, Option, type Argument } from 'commander';
 import type { KubeClient } from '../kube/client.ts';
-import type { Cli } from './cli.ts';
+import type { CliEnvironment } from './cli.ts';
 
 export const ExitCode = {
   success: 0,
@@ -24,7 +24,7 @@ export class CommandError extends Error {
 }
 
 export interface CommandContext {
-  readonly cli: Cli;
+  readonly cli: CliEnvironment;
   readonly client: KubeClient;
   /** Undefined with `--all-namespaces`. */
   readonly namespace: string | undefined;
@@ -59,7 +59,7 @@ export const yesOption = new Option('-y, --yes', 'Do not prompt for confirmation
 
 /** The value is in milliseconds. */
 export const timeoutOption = new Option('--timeout <duration>', 'Maximum time to wait, such as 90s or 30m')
-  .argParser(parseDuration)
+  .argParser(parseDurationMs)
   .default(15 * 60_000, '15m');
 
 /** Returns the `--output` option. The first format is the default. */
@@ -68,7 +68,7 @@ export function outputOption(...formats: readonly string[]): Option {
 }
 
 /** Converts a duration such as `30m` to milliseconds. Throws `InvalidArgumentError` for any other text. */
-export function parseDuration(text: string): number {
+export function parseDurationMs(text: string): number {
   const [, count, unit = ''] = /^(\d{1,6})([smhd])$/.exec(text) ?? [];
   if (count === undefined) throw new InvalidArgumentError('Specify a duration such as 90s, 30m, 1h or 2d.');
   return Number(count) * ({ s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }[unit] ?? 0);
@@ -79,8 +79,8 @@ export function toJson(value: unknown): string {
 }
 
 /** Prompts unless `--yes` is set. Throws `CommandError` if the user declines or the input is not a terminal. */
-export async function confirm(cli: Cli, isConfirmed: boolean, question: string): Promise<void> {
-  if (isConfirmed || (await cli.ask(question))) return;
+export async function requireConfirmation(cli: CliEnvironment, isConfirmed: boolean, question: string): Promise<void> {
+  if (isConfirmed || (await cli.prompt(question))) return;
   throw new CommandError(
     'Canceled without making changes. To skip the confirmation prompt, use --yes.',
     ExitCode.incomplete,

@@ -3,7 +3,7 @@ import { createWriteStream, mkdtempSync, readFileSync, rmSync, writeFileSync, ty
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { download } from './download.ts';
+import { streamCommandOutput } from './download.ts';
 
 async function openFile(flags: string): Promise<WriteStream & { fd: number }> {
   const folder = mkdtempSync(join(tmpdir(), 'download-'));
@@ -19,16 +19,16 @@ async function openFile(flags: string): Promise<WriteStream & { fd: number }> {
 
 it('copies the whole output and returns its end', async () => {
   const file = await openFile('w');
-  const { code, tail } = await download('seq', ['100000'], file);
+  const { code, tail } = await streamCommandOutput('seq', ['100000'], file);
   const written = readFileSync(file.path, 'utf8');
   expect(written).toBe(Array.from({ length: 100_000 }, (_, index) => `${index + 1}\n`).join(''));
   expect({ code, tail }).toEqual({ code: 0, tail: written.slice(-1024) });
 });
 
 it('reports a failure if a signal terminates the command', async () => {
-  expect(await download('sh', ['-c', 'kill $$'], await openFile('w'))).toMatchObject({ code: 1 });
+  expect(await streamCommandOutput('sh', ['-c', 'kill $$'], await openFile('w'))).toMatchObject({ code: 1 });
 });
 
 it('rejects if the output cannot be written', async () => {
-  await expect(download('seq', ['100000'], await openFile('r'))).rejects.toMatchObject({ code: 'EBADF' });
+  await expect(streamCommandOutput('seq', ['100000'], await openFile('r'))).rejects.toMatchObject({ code: 'EBADF' });
 });

@@ -11,7 +11,7 @@ const tailBytes = 1024;
  * @returns The exit code (1 if a signal terminated the command) and the last kilobyte of the output.
  * @throws If the command cannot be started or the output cannot be written, for example because the disk is full.
  */
-export async function download(
+export async function streamCommandOutput(
   command: string,
   args: readonly string[],
   output: Writable & { readonly fd: number },

@@ -1,41 +1,45 @@
 import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin } from '../kube/object.ts';
-import type { Kind } from '../machines/engine/kind.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
 import { CommandError, ExitCode } from './command.ts';
 
 /** Returns the error for a namespace without resources. It distinguishes missing CRDs and a missing namespace. */
 export async function explainEmptyResult(
   client: KubeClient,
-  kinds: readonly Kind[],
+  kinds: readonly KindDefinition[],
   namespace: string | undefined,
 ): Promise<CommandError> {
-  const places = await placesOf(client, kinds);
-  if (places === 'unknown')
+  const countsByNamespace = await countResourcesByNamespace(client, kinds);
+  if (countsByNamespace === 'unknown')
     return new CommandError(
       'The CRDs are not installed in this cluster. To install the CRDs and the operator, run: ' +
         'kubectl apply --server-side -k crds/ && kubectl apply -k config/',
     );
-  const others = [...places].map(([name, count]) => `${name} (${count})`).join(', ');
+  const namespaceList = [...countsByNamespace].map(([name, count]) => `${name} (${count})`).join(', ');
   const hint =
-    others === ''
+    namespaceList === ''
       ? 'To deploy OpenStack, create an OpenStackControlPlane resource with kubectl apply.'
-      : `These namespaces contain OpenStack resources: ${others}. Select a namespace with -n NAMESPACE.`;
+      : `These namespaces contain OpenStack resources: ${namespaceList}. Select a namespace with -n NAMESPACE.`;
   if (namespace === undefined) return new CommandError(`No OpenStack resources found. ${hint}`, ExitCode.incomplete);
-  if (!(await isThere(client, namespace))) return new CommandError(`Namespace '${namespace}' does not exist. ${hint}`);
+  if (!(await namespaceExists(client, namespace)))
+    return new CommandError(`Namespace '${namespace}' does not exist. ${hint}`);
   return new CommandError(`No OpenStack resources found in namespace '${namespace}'. ${hint}`, ExitCode.incomplete);
 }
 
 /** Namespaces that have resources, and how many; none where they may not be read. */
-async function placesOf(client: KubeClient, kinds: readonly Kind[]): Promise<ReadonlyMap<string, number> | 'unknown'> {
-  const places = new Map<string, number>();
-  const answers = await Promise.all(
+async function countResourcesByNamespace(
+  client: KubeClient,
+  kinds: readonly KindDefinition[],
+): Promise<ReadonlyMap<string, number> | 'unknown'> {
+  const countsByNamespace = new Map<string, number>();
+  const results = await Promise.all(
     kinds.map(async ({ type }) => {
       try {
         const { items } = await client.list(type, { limit: 500 });
         for (const { metadata } of items) {
           const { namespace = '' } = metadata;
-          places.set(namespace, (places.get(namespace) ?? 0) + 1);
+          countsByNamespace.set(namespace, (countsByNamespace.get(namespace) ?? 0) + 1);
         }
         return 'read';
       } catch (error) {
@@ -45,10 +49,10 @@ async function placesOf(client: KubeClient, kinds: readonly Kind[]): Promise<Rea
       }
     }),
   );
-  return answers.every((answer) => answer === 'unknown') ? 'unknown' : places;
+  return results.every((result) => result === 'unknown') ? 'unknown' : countsByNamespace;
 }
 
-async function isThere(client: KubeClient, name: string): Promise<boolean> {
+async function namespaceExists(client: KubeClient, name: string): Promise<boolean> {
   try {
     await client.get(Builtin.Namespace, { name });
     return true;

@@ -4,7 +4,7 @@ import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../machines/engine/annotations.ts';
 
 /** What a resource is made of besides other resources. */
-export const childTypes = [
+export const managedObjectTypes = [
   Builtin.Secret,
   Builtin.PersistentVolumeClaim,
   Builtin.Service,
@@ -15,12 +15,12 @@ export const childTypes = [
 ] as const satisfies readonly ResourceType[];
 
 /** What bears our label and does not go with an owner: data, and what was orphaned. Undefined where it may not be listed. */
-export async function ownerlessIn(
+export async function listOwnerlessManagedObjects(
   client: KubeClient,
   namespace: string | undefined,
 ): Promise<KubeObject[] | undefined> {
   try {
-    const lists = await Promise.all(childTypes.map((type) => listOurs(client, type, namespace)));
+    const lists = await Promise.all(managedObjectTypes.map((type) => listManagedObjects(client, type, namespace)));
     return lists.flat().filter(({ metadata }) => (metadata.ownerReferences ?? []).length === 0);
   } catch (error) {
     if (isApiError(error, 'Forbidden')) return undefined;
@@ -29,41 +29,41 @@ export async function ownerlessIn(
 }
 
 /** All that a list has; `selection` says how much comes at a time. */
-export async function* pageByPage(
+export async function* listPaginated(
   client: KubeClient,
   type: ResourceType,
-  selection: ListOptions,
+  listOptions: ListOptions,
 ): AsyncGenerator<KubeObject, void> {
-  for (let token: string | undefined, more = true; more;) {
-    const list = await client.list(type, { ...selection, ...(token === undefined ? {} : { continue: token }) });
+  for (let token: string | undefined, hasMore = true; hasMore;) {
+    const list = await client.list(type, { ...listOptions, ...(token === undefined ? {} : { continue: token }) });
     yield* list.items;
     token = list.metadata.continue;
-    more = token !== undefined && token !== '';
+    hasMore = token !== undefined && token !== '';
   }
 }
 
 /** All of a type that bear our label, page by page; of what they hold only what `keep` takes of it. */
-export async function listOurs(
+export async function listManagedObjects(
   client: KubeClient,
   type: ResourceType,
   namespace: string | undefined,
-  keep: (object: KubeObject) => object = () => ({}),
+  selectFields: (object: KubeObject) => object = () => ({}),
 ): Promise<KubeObject[]> {
-  const found: KubeObject[] = [];
-  const selection = {
+  const objects: KubeObject[] = [];
+  const listOptions = {
     limit: 500,
     labelSelector: `${Label.managedBy}=${MANAGED_BY}`,
     ...(namespace === undefined ? {} : { namespace }),
   };
-  for await (const item of pageByPage(client, type, selection)) {
+  for await (const item of listPaginated(client, type, listOptions)) {
     const { metadata } = item;
-    found.push({ apiVersion: '', kind: type.kind, metadata, ...keep({ ...item, kind: type.kind }) });
+    objects.push({ apiVersion: '', kind: type.kind, metadata, ...selectFields({ ...item, kind: type.kind }) });
   }
-  return found;
+  return objects;
 }
 
 /** Whose an object says it is, as `Kind/name`; anybody may write that. */
-export function ownerOf({ metadata }: KubeObject): string | undefined {
-  const mark = metadata.annotations?.[Annotation.owner];
-  return mark?.split('/').slice(0, 2).join('/');
+export function getAnnotatedOwner({ metadata }: KubeObject): string | undefined {
+  const annotation = metadata.annotations?.[Annotation.owner];
+  return annotation?.split('/').slice(0, 2).join('/');
 }

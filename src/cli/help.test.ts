@@ -1,29 +1,36 @@
 import { beforeEach, expect, it } from 'vitest';
-import { cloud, err, openTerminal, out, override, say } from '../../test/support/terminal.ts';
+import {
+  cliTestCluster,
+  capturedStderr,
+  resetCliFixture,
+  capturedStdout,
+  overrideCliDependencies,
+  runCliCommand,
+} from '../../test/support/terminal.ts';
 import { renderCliReference } from './run.ts';
 
-beforeEach(() => openTerminal());
+beforeEach(() => resetCliFixture());
 
 const reference = await renderCliReference();
 const commands = [...reference.matchAll(/^## (.+)$/gm)].map(([, name = '']) => name);
 const examples = [...reference.matchAll(/^ {2}kubectl openstack ([^>\n]+)/gm)].map(([, args = '']) => args.trim());
 
 it('prints the list of commands if there are no arguments', async () => {
-  expect(await say()).toBe(0);
+  expect(await runCliCommand()).toBe(0);
   expect(commands).toContain('status');
-  for (const name of commands) expect(out).toMatch(new RegExp(`^ {2}${name} `, 'm'));
+  for (const name of commands) expect(capturedStdout).toMatch(new RegExp(`^ {2}${name} `, 'm'));
 });
 
 it.each(commands)('%s --help prints the usage and an example of that command', async (name) => {
-  expect(await say(name, '--help')).toBe(0);
-  expect(out).toContain(`Usage: kubectl openstack ${name}`);
-  expect(out.split('Examples:')[1]).toContain(`kubectl openstack ${name}`);
+  expect(await runCliCommand(name, '--help')).toBe(0);
+  expect(capturedStdout).toContain(`Usage: kubectl openstack ${name}`);
+  expect(capturedStdout.split('Examples:')[1]).toContain(`kubectl openstack ${name}`);
 });
 
 it.each(examples)('the example "%s" has valid arguments', async (example) => {
-  override({ connect: () => Promise.reject(new Error('no cluster')) });
-  await say(...example.split(' '));
-  expect(err).toMatch(/^(Error: no cluster\n)?$/);
+  overrideCliDependencies({ connect: () => Promise.reject(new Error('no cluster')) });
+  await runCliCommand(...example.split(' '));
+  expect(capturedStderr).toMatch(/^(Error: no cluster\n)?$/);
 });
 
 it.each([
@@ -36,7 +43,7 @@ it.each([
   { words: ['why', '-n', 'operator', ''], expected: [] },
   { words: ['rotate', 'keystone/main', 'db'], expected: ['db-password'] },
 ])('completes $words', async ({ words, expected }) => {
-  await cloud.apply('Keystone', 'main');
-  expect(await say('__complete', '--', ...words)).toBe(0);
-  expect(out.trimEnd().replaceAll(/\t.*/g, '').split('\n')).toEqual([...expected, ':4']);
+  await cliTestCluster.apply('Keystone', 'main');
+  expect(await runCliCommand('__complete', '--', ...words)).toBe(0);
+  expect(capturedStdout.trimEnd().replaceAll(/\t.*/g, '').split('\n')).toEqual([...expected, ':4']);
 });

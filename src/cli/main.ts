@@ -5,14 +5,14 @@ import { kinds } from '../machines/index.ts';
 import { HttpKubeClient } from '../runtime/client/client.ts';
 import { loadKubeConfig } from '../runtime/client/config.ts';
 import { systemClock } from '../runtime/system.ts';
-import type { Geometry } from '../web/diagram/geometry.ts';
-import { diagramFolder, loadDiagrams } from '../web/diagrams.ts';
+import type { DiagramLayout } from '../web/diagram/geometry.ts';
+import { findDiagramDirectory, loadDiagrams } from '../web/diagrams.ts';
 import { ExitCode } from './command.ts';
-import { download } from './download.ts';
-import { run } from './run.ts';
+import { streamCommandOutput } from './download.ts';
+import { runCli } from './run.ts';
 
 /** In the plugin that is one file: the drawings of all machines, which else lie in a folder. */
-declare const DRAWINGS: Readonly<Record<string, Geometry>> | undefined;
+declare const BUNDLED_DIAGRAMS: Readonly<Record<string, DiagramLayout>> | undefined;
 
 // A reader such as `head` may close the pipe early. Exit silently, with the code that SIGPIPE would cause.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
@@ -22,9 +22,12 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 
 /** As a plugin: `kubectl-openstack` on the PATH makes `kubectl openstack`. */
 let client: HttpKubeClient | undefined;
-void run(process.argv.slice(2), {
+void runCli(process.argv.slice(2), {
   kinds,
-  diagrams: typeof DRAWINGS === 'undefined' ? loadDiagrams(kinds, diagramFolder()) : new Map(Object.entries(DRAWINGS)),
+  diagrams:
+    typeof BUNDLED_DIAGRAMS === 'undefined'
+      ? loadDiagrams(kinds, findDiagramDirectory())
+      : new Map(Object.entries(BUNDLED_DIAGRAMS)),
   connect: async (options) => {
     const access = await loadKubeConfig({ clock: systemClock, ...options });
     client = new HttpKubeClient(access, { clock: systemClock, userAgent: 'kubectl-openstack' });
@@ -36,22 +39,22 @@ void run(process.argv.slice(2), {
       child.once('error', reject);
       child.once('exit', (code) => resolve(code ?? 0));
     }),
-  download: (args, output = process.stdout) => download('kubectl', args, output),
-  answerOf: (args) =>
+  download: (args, output = process.stdout) => streamCommandOutput('kubectl', args, output),
+  captureKubectl: (args) =>
     new Promise((resolve) => {
       const options = { maxBuffer: 2 ** 28, timeout: 60_000 };
       execFile('kubectl', args, options, (error, stdout, stderr) => {
         resolve(stdout + (stderr || (error === null ? '' : `${error.message}\n`)));
       });
     }),
-  ask: async (question) => {
+  prompt: async (question) => {
     if (!process.stdin.isTTY) return false;
     const terminal = createInterface({ input: process.stdin, output: process.stdout });
     const answer = await terminal.question(`${question} [y/N] `);
     terminal.close();
     return /^y(es)?$/i.test(answer.trim());
   },
-  answers: (url) =>
+  isWebUiReachable: (url) =>
     fetch(url, { redirect: 'manual' }).then(
       ({ headers }) => headers.has('content-security-policy'),
       () => false,
@@ -59,7 +62,7 @@ void run(process.argv.slice(2), {
   clock: systemClock,
   isTerminal: process.stdout.isTTY,
   print: (text) => void process.stdout.write(text),
-  complain: (text) => void process.stderr.write(text),
+  printError: (text) => void process.stderr.write(text),
 }).then((code) => {
   process.exitCode = code;
   return client?.close();

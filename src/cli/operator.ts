@@ -3,20 +3,20 @@ import { isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { sleep, type Clock } from '../kube/ports.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
-import type { Advice } from '../web/advice.ts';
+import type { SuggestedAction } from '../web/advice.ts';
 
 /** Where an operator lives that nobody has put elsewhere. Its Deployment and its Lease are called the same. */
-export const home = 'openstack-operator';
+export const defaultOperatorName = 'openstack-operator';
 
 /** What is known of the operator that looks after a resource. */
-export type Pulse =
-  | { readonly is: 'there'; readonly at: string }
+export type OperatorHealth =
+  | { readonly state: 'there'; readonly renewedAt: string }
   /** It leads no more; `since` is when it spoke last. */
-  | { readonly is: 'silent'; readonly since?: string }
+  | { readonly state: 'silent'; readonly since?: string }
   /** None has ever led there. */
-  | { readonly is: 'absent' }
+  | { readonly state: 'absent' }
   /** Who asks may not read its Lease. */
-  | { readonly is: 'unread' };
+  | { readonly state: 'unread' };
 
 interface Lease extends KubeObject {
   readonly spec?: {
@@ -27,64 +27,73 @@ interface Lease extends KubeObject {
 }
 
 /** The namespace of the operator that looks after a resource: it writes that on each. */
-export function homeOf({ metadata }: KubeObject): string {
-  return metadata.annotations?.[Annotation.operator] ?? home;
+export function getOperatorNamespace({ metadata }: KubeObject): string {
+  return metadata.annotations?.[Annotation.operator] ?? defaultOperatorName;
 }
 
 /**
  * Whether an operator leads, by the Lease that it renews every two seconds. The clock of this machine may be wrong: before
  * somebody is said to be silent, he is listened to.
  */
-export async function pulseOf(client: KubeClient, clock: Clock, namespace: string): Promise<Pulse> {
-  const read = () => client.get<Lease>(Builtin.Lease, { namespace, name: home });
+export async function checkOperatorHealth(
+  client: KubeClient,
+  clock: Clock,
+  namespace: string,
+): Promise<OperatorHealth> {
+  const readLease = () => client.get<Lease>(Builtin.Lease, { namespace, name: defaultOperatorName });
   try {
-    const first = await read();
-    if (isFresh(first, clock.now())) return { is: 'there', at: first.spec?.renewTime ?? '' };
-    for (let tries = 0; tries < 4; tries++) {
+    const first = await readLease();
+    if (isLeaseFresh(first, clock.now())) return { state: 'there', renewedAt: first.spec?.renewTime ?? '' };
+    for (let attempt = 0; attempt < 4; attempt++) {
       await sleep(clock, 1000);
-      const { spec } = await read();
+      const { spec } = await readLease();
       if (!!spec?.holderIdentity && spec.renewTime !== first.spec?.renewTime)
-        return { is: 'there', at: new Date(clock.now()).toISOString() };
+        return { state: 'there', renewedAt: new Date(clock.now()).toISOString() };
     }
     const since = first.spec?.renewTime;
-    return since === undefined ? { is: 'silent' } : { is: 'silent', since };
+    return since === undefined ? { state: 'silent' } : { state: 'silent', since };
   } catch (error) {
-    if (isApiError(error, 'NotFound')) return { is: 'absent' };
-    if (isApiError(error, 'Forbidden')) return { is: 'unread' };
+    if (isApiError(error, 'NotFound')) return { state: 'absent' };
+    if (isApiError(error, 'Forbidden')) return { state: 'unread' };
     throw error;
   }
 }
 
-function isFresh({ spec = {} }: Lease, now: number): boolean {
+function isLeaseFresh({ spec = {} }: Lease, now: number): boolean {
   const { holderIdentity, renewTime = '', leaseDurationSeconds = 15 } = spec;
-  const age = now - Date.parse(renewTime);
-  return !!holderIdentity && age > -2000 && age < leaseDurationSeconds * 1000;
+  const ageMs = now - Date.parse(renewTime);
+  return !!holderIdentity && ageMs > -2000 && ageMs < leaseDurationSeconds * 1000;
 }
 
 /** Why no operator speaks, and what to do, as far as its Deployment tells. */
-export async function remedyOf(client: KubeClient, namespace: string): Promise<Advice> {
-  const logs = `kubectl -n ${namespace} logs deployment/${home} --tail=50`;
-  const lead = {
+export async function adviceForMissingLeader(client: KubeClient, namespace: string): Promise<SuggestedAction> {
+  const logsCommand = `kubectl -n ${namespace} logs deployment/${defaultOperatorName} --tail=50`;
+  const noLeaderAdvice = {
     description: 'The operator Pods are running, but none is the leader. Check their logs.',
-    commands: [logs],
+    commands: [logsCommand],
   };
-  return (await lackOf(client, namespace)) ?? lead;
+  return (await diagnoseOperatorDeployment(client, namespace)) ?? noLeaderAdvice;
 }
 
 /** What its Deployment lacks to answer; undefined where its Pods are ready. */
-export async function lackOf(client: KubeClient, namespace: string): Promise<Advice | undefined> {
-  const look = [`kubectl -n ${namespace} get deployment,pods`, `kubectl -n ${namespace} describe pods`];
+export async function diagnoseOperatorDeployment(
+  client: KubeClient,
+  namespace: string,
+): Promise<SuggestedAction | undefined> {
+  const inspectCommands = [`kubectl -n ${namespace} get deployment,pods`, `kubectl -n ${namespace} describe pods`];
   try {
-    const { spec, status } = await client.get<Workload>(Builtin.Deployment, { namespace, name: home });
+    const { spec, status } = await client.get<Deployment>(Builtin.Deployment, { namespace, name: defaultOperatorName });
     if (spec?.replicas === 0) {
-      const start = `kubectl -n ${namespace} scale deployment/${home} --replicas=2`;
-      return { description: 'The operator is scaled to zero. Scale it up.', commands: [start] };
+      const scaleCommand = `kubectl -n ${namespace} scale deployment/${defaultOperatorName} --replicas=2`;
+      return { description: 'The operator is scaled to zero. Scale it up.', commands: [scaleCommand] };
     }
-    const isUp = (status?.readyReplicas ?? 0) > 0;
-    return isUp ? undefined : { description: 'No operator Pod is ready. Inspect the Pods.', commands: look };
+    const hasReadyPod = (status?.readyReplicas ?? 0) > 0;
+    return hasReadyPod
+      ? undefined
+      : { description: 'No operator Pod is ready. Inspect the Pods.', commands: inspectCommands };
   } catch (error) {
     if (isApiError(error, 'NotFound')) {
-      const description = `Deployment/${home} does not exist in namespace ${namespace}. Install the operator.`;
+      const description = `Deployment/${defaultOperatorName} does not exist in namespace ${namespace}. Install the operator.`;
       return { description, commands: ['kubectl apply -k config/'] };
     }
     if (isApiError(error, 'Forbidden')) return undefined;
@@ -92,7 +101,7 @@ export async function lackOf(client: KubeClient, namespace: string): Promise<Adv
   }
 }
 
-interface Workload extends KubeObject {
+interface Deployment extends KubeObject {
   readonly spec?: { readonly replicas?: number };
   readonly status?: { readonly readyReplicas?: number };
 }

@@ -1,11 +1,11 @@
 import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
-import { controllerOf } from '../machines/engine/ownership.ts';
-import { eventsAbout } from '../runtime/loop/events.ts';
-import type { Ref } from '../web/cause.ts';
-import { troubledContainer } from '../web/children.ts';
-import { toldIn } from '../web/events.ts';
+import { getControllerRef } from '../machines/engine/ownership.ts';
+import { listEventsForObject } from '../runtime/loop/events.ts';
+import type { ResourceRef } from '../web/cause.ts';
+import { findFailingContainer } from '../web/children.ts';
+import { summarizeEvents } from '../web/events.ts';
 
 /** What a Pod in trouble says of itself, beyond what the status of its resource does. */
 export interface PodReport {
@@ -23,7 +23,7 @@ export interface PodReport {
 }
 
 /** The last failure that counts comes before the Pod is told not to be ready. */
-const lagMs = 60_000;
+const probeLagMs = 60_000;
 
 interface PodFields extends KubeObject {
   readonly spec?: { readonly nodeName?: string };
@@ -38,72 +38,90 @@ interface ContainerStatus {
   readonly name: string;
   readonly ready?: boolean;
   readonly restartCount?: number;
-  readonly state?: { readonly terminated?: End };
-  readonly lastState?: { readonly terminated?: End };
+  readonly state?: { readonly terminated?: ContainerTermination };
+  readonly lastState?: { readonly terminated?: ContainerTermination };
 }
 
-interface End {
+interface ContainerTermination {
   readonly finishedAt?: string;
   readonly exitCode?: number;
   readonly reason?: string;
 }
 
 /** Of a Pod, or of the one of a workload that is in trouble; undefined where there is none, or it may not be read. */
-export async function reportOf(client: KubeClient, namespace: string, object: Ref): Promise<PodReport | undefined> {
-  const pod = await podFor(client, namespace, object);
+export async function fetchPodReport(
+  client: KubeClient,
+  namespace: string,
+  object: ResourceRef,
+): Promise<PodReport | undefined> {
+  const pod = await findAffectedPod(client, namespace, object);
   if (pod === undefined) return undefined;
   const { name, uid = '', deletionTimestamp } = pod.metadata;
-  const container = troubledContainer(pod);
+  const container = findFailingContainer(pod);
   const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
-  const found = [...initContainerStatuses, ...containerStatuses].find((one) => one.name === container);
-  const end = found?.state?.terminated ?? found?.lastState?.terminated;
-  const events = (await allowed(eventsAbout(client, { uid, namespace }, new AbortController().signal))) ?? [];
+  const containerStatus = [...initContainerStatuses, ...containerStatuses].find(
+    (candidate) => candidate.name === container,
+  );
+  const termination = containerStatus?.state?.terminated ?? containerStatus?.lastState?.terminated;
+  const events =
+    (await ignoreMissingOrForbidden(listEventsForObject(client, { uid, namespace }, new AbortController().signal))) ??
+    [];
   const unreadySince = Date.parse(
     pod.status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? '',
   );
   // One that failed as it came up, long ago, is not why it does not answer now.
-  const probe = toldIn(events).find(
-    ({ reason, at }) => reason === 'Unhealthy' && !(Date.parse(at) < unreadySince - lagMs),
+  const probe = summarizeEvents(events).find(
+    ({ reason, at }) => reason === 'Unhealthy' && !(Date.parse(at) < unreadySince - probeLagMs),
   );
-  const lostNode = await lostNodeOf(client, pod.spec?.nodeName);
+  const lostNode = await findUnreachableNode(client, pod.spec?.nodeName);
   // A DaemonSet rollout skips lost nodes, so this Pod is not the cause.
-  if (lostNode !== undefined && controllerOf(pod)?.kind === Builtin.DaemonSet.kind) return undefined;
+  if (lostNode !== undefined && getControllerRef(pod)?.kind === Builtin.DaemonSet.kind) return undefined;
   return {
     name,
     ...(deletionTimestamp === undefined ? {} : { endsSince: deletionTimestamp }),
     ...(container === undefined ? {} : { container }),
-    restarts: found?.restartCount ?? 0,
-    ...(end === undefined
+    restarts: containerStatus?.restartCount ?? 0,
+    ...(termination === undefined
       ? {}
-      : { ended: { at: end.finishedAt ?? '', exitCode: end.exitCode ?? 0, reason: end.reason ?? '' } }),
+      : {
+          ended: {
+            at: termination.finishedAt ?? '',
+            exitCode: termination.exitCode ?? 0,
+            reason: termination.reason ?? '',
+          },
+        }),
     ...(probe === undefined ? {} : { probe: { at: probe.at, message: probe.message, count: probe.count } }),
     ...(lostNode === undefined ? {} : { lostNode }),
   };
 }
 
-async function podFor(client: KubeClient, namespace: string, { kind, name }: Ref): Promise<PodFields | undefined> {
-  if (kind === 'Pod') return allowed(client.get<PodFields>(Builtin.Pod, { namespace, name }));
-  const type = workloads.find((one) => one.kind === kind);
-  const workload = type && (await allowed(client.get(type, { namespace, name })));
+async function findAffectedPod(
+  client: KubeClient,
+  namespace: string,
+  { kind, name }: ResourceRef,
+): Promise<PodFields | undefined> {
+  if (kind === 'Pod') return ignoreMissingOrForbidden(client.get<PodFields>(Builtin.Pod, { namespace, name }));
+  const type = workloadTypes.find((candidate) => candidate.kind === kind);
+  const workload = type && (await ignoreMissingOrForbidden(client.get(type, { namespace, name })));
   const { selector } = (workload?.['spec'] ?? {}) as { selector?: { matchLabels?: Record<string, string> } };
   const labels = Object.entries(selector?.matchLabels ?? {}).map((pair) => pair.join('='));
   if (labels.length === 0) return undefined;
-  const list = await allowed(
+  const list = await ignoreMissingOrForbidden(
     client.list<PodFields>(Builtin.Pod, { namespace, labelSelector: labels.join(','), limit: 100 }),
   );
-  return list?.items.find((pod) => !isReady(pod));
+  return list?.items.find((pod) => !isPodReady(pod));
 }
 
-const workloads = [Builtin.StatefulSet, Builtin.Deployment, Builtin.DaemonSet];
+const workloadTypes = [Builtin.StatefulSet, Builtin.Deployment, Builtin.DaemonSet];
 
-function isReady({ metadata, status }: PodFields): boolean {
+function isPodReady({ metadata, status }: PodFields): boolean {
   const { containerStatuses = [] } = status ?? {};
-  const isUp = containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready === true);
-  return isUp && metadata.deletionTimestamp === undefined;
+  const areContainersReady = containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready === true);
+  return areContainersReady && metadata.deletionTimestamp === undefined;
 }
 
-async function lostNodeOf(client: KubeClient, name: string | undefined): Promise<PodReport['lostNode']> {
-  const node = name === undefined ? undefined : await allowed(client.get(Builtin.Node, { name }));
+async function findUnreachableNode(client: KubeClient, name: string | undefined): Promise<PodReport['lostNode']> {
+  const node = name === undefined ? undefined : await ignoreMissingOrForbidden(client.get(Builtin.Node, { name }));
   const { conditions = [] } = (node?.['status'] ?? {}) as {
     conditions?: readonly { type: string; status: string; lastTransitionTime?: string }[];
   };
@@ -112,9 +130,9 @@ async function lostNodeOf(client: KubeClient, name: string | undefined): Promise
   return { name, since: ready.lastTransitionTime ?? '' };
 }
 
-async function allowed<T>(asked: Promise<T>): Promise<T | undefined> {
+async function ignoreMissingOrForbidden<T>(request: Promise<T>): Promise<T | undefined> {
   try {
-    return await asked;
+    return await request;
   } catch (error) {
     if (isApiError(error, 'NotFound', 'Forbidden')) return undefined;
     throw error;

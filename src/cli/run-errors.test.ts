@@ -1,34 +1,42 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { mentions } from '../../test/support/messages.ts';
-import { cli, cloud, err, expectWording, openTerminal, out, say } from '../../test/support/terminal.ts';
+import {
+  cliUnderTest,
+  cliTestCluster,
+  capturedStderr,
+  expectOutputSnapshot,
+  resetCliFixture,
+  capturedStdout,
+  runCliCommand,
+} from '../../test/support/terminal.ts';
 import { ApiError } from '../kube/errors.ts';
-import type { Cli } from './cli.ts';
-import { run } from './run.ts';
+import type { CliEnvironment } from './cli.ts';
+import { runCli } from './run.ts';
 
-beforeEach(() => openTerminal());
+beforeEach(() => resetCliFixture());
 
 describe('kubectl openstack', () => {
   it.each([
     [['-n', 'misspelt'], 3],
     [['-n', 'operator'], 1],
-  ])('says of %j why there is nothing to see', async (where, code) => {
-    await cloud.apply('Keystone', 'keystone');
-    expect(await say('status', ...where)).toBe(code);
-    expect(err).toMatch(mentions(where[1]!, 'default (1)', '-n'));
-    expectWording();
-    const ofStatus = err;
-    expect(await say('why', 'keystone', ...where)).toBe(code);
-    expect(err).toBe(ofStatus);
+  ])('says of %j why there is nothing to see', async (namespaceFlags, code) => {
+    await cliTestCluster.apply('Keystone', 'keystone');
+    expect(await runCliCommand('status', ...namespaceFlags)).toBe(code);
+    expect(capturedStderr).toMatch(mentions(namespaceFlags[1]!, 'default (1)', '-n'));
+    expectOutputSnapshot();
+    const statusError = capturedStderr;
+    expect(await runCliCommand('why', 'keystone', ...namespaceFlags)).toBe(code);
+    expect(capturedStderr).toBe(statusError);
   });
 
   it('says that the cluster does not know our kinds, and that there is nothing at all', async () => {
-    expect(await say('status')).toBe(1);
-    expect(err).toContain('default');
-    expectWording();
-    await openTerminal({ kinds: [] });
-    expect(await say('status')).toBe(3);
-    expect(err).toContain('-k crds/');
-    expectWording();
+    expect(await runCliCommand('status')).toBe(1);
+    expect(capturedStderr).toContain('default');
+    expectOutputSnapshot();
+    await resetCliFixture({ kinds: [] });
+    expect(await runCliCommand('status')).toBe(3);
+    expect(capturedStderr).toContain('-k crds/');
+    expectOutputSnapshot();
   });
 
   it.each([
@@ -66,34 +74,34 @@ describe('kubectl openstack', () => {
       ['why', 'absent'],
       ['absent', 'keystone/keystone', '-n NAMESPACE'],
     ],
-  ])('says what is wrong with %j', async (args, facts) => {
-    await cloud.apply('Keystone', 'keystone');
-    expect(await say(...args)).toBe(3);
-    expect(err).toMatch(mentions(...facts));
-    expectWording();
-    expect(out).toBe('');
+  ])('says what is wrong with %j', async (args, expectedTerms) => {
+    await cliTestCluster.apply('Keystone', 'keystone');
+    expect(await runCliCommand(...args)).toBe(3);
+    expect(capturedStderr).toMatch(mentions(...expectedTerms));
+    expectOutputSnapshot();
+    expect(capturedStdout).toBe('');
   });
 
   it('takes a name alone where one resource has it, and asks where several have', async () => {
-    await cloud.apply('Keystone', 'logins');
-    await say('why', 'logins');
-    expect(out).toContain('Keystone/logins');
-    await cloud.apply('Memcached', 'logins');
-    expect(await say('why', 'logins')).toBe(3);
-    expect(err).toMatch(mentions('memcached/logins', 'keystone/logins'));
-    expectWording();
+    await cliTestCluster.apply('Keystone', 'logins');
+    await runCliCommand('why', 'logins');
+    expect(capturedStdout).toContain('Keystone/logins');
+    await cliTestCluster.apply('Memcached', 'logins');
+    expect(await runCliCommand('why', 'logins')).toBe(3);
+    expect(capturedStderr).toMatch(mentions('memcached/logins', 'keystone/logins'));
+    expectOutputSnapshot();
   });
 
   it('says what right is missing, and that a server is away', async () => {
-    const failing = (trouble: Error): Cli => ({
-      ...cli,
+    const failingCli = (error: Error): CliEnvironment => ({
+      ...cliUnderTest,
       connect: () =>
-        Promise.resolve({ client: { ...cloud.admin, list: () => Promise.reject(trouble) }, namespace: 'x' }),
+        Promise.resolve({ client: { ...cliTestCluster.admin, list: () => Promise.reject(error) }, namespace: 'x' }),
     });
-    expect(await run(['status'], failing(new ApiError('Forbidden', 'keystones is forbidden')))).toBe(3);
-    expect(err).toMatch(mentions('keystones is forbidden', 'status --help'));
-    expectWording();
-    expect(await run(['status'], failing(new ApiError('Network', 'connect ECONNREFUSED')))).toBe(3);
-    expect(err).toContain('ECONNREFUSED');
+    expect(await runCli(['status'], failingCli(new ApiError('Forbidden', 'keystones is forbidden')))).toBe(3);
+    expect(capturedStderr).toMatch(mentions('keystones is forbidden', 'status --help'));
+    expectOutputSnapshot();
+    expect(await runCli(['status'], failingCli(new ApiError('Network', 'connect ECONNREFUSED')))).toBe(3);
+    expect(capturedStderr).toContain('ECONNREFUSED');
   });
 });

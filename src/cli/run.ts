@@ -1,10 +1,10 @@
 /** The `kubectl openstack` command line: registers the commands, parses the arguments and reports errors. */
 import { Command, CommanderError } from 'commander';
 import { isApiError } from '../kube/errors.ts';
-import { plain } from '../kube/plain.ts';
-import { Misuse } from '../misuse.ts';
+import { sanitizeForTerminal } from '../kube/plain.ts';
+import { UsageError } from '../misuse.ts';
 import { version } from '../version.ts';
-import type { Cli } from './cli.ts';
+import type { CliEnvironment } from './cli.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from './command.ts';
 import { adoptCommand } from './commands/adopt.ts';
 import { backupCommand } from './commands/backup.ts';
@@ -65,12 +65,12 @@ interface GlobalFlags {
 }
 
 /** Runs one command line. Prints errors instead of throwing them, and resolves to the exit code. */
-export async function run(args: readonly string[], cli: Cli): Promise<number> {
+export async function runCli(args: readonly string[], cli: CliEnvironment): Promise<number> {
   let exitCode: number = ExitCode.success;
   let helpCommand = 'kubectl openstack';
   const program = createProgram(cli, (code) => (exitCode = code));
   program.hook('preSubcommand', (_, command) => void (helpCommand += ` ${command.name()}`));
-  const printUsageHint = (): void => cli.complain(`Run '${helpCommand} --help' for usage.\n`);
+  const printUsageHint = (): void => cli.printError(`Run '${helpCommand} --help' for usage.\n`);
   try {
     await program.parseAsync(args.length === 0 ? ['--help'] : args, { from: 'user' });
     return exitCode;
@@ -81,15 +81,15 @@ export async function run(args: readonly string[], cli: Cli): Promise<number> {
       printUsageHint();
       return ExitCode.error;
     }
-    cli.complain(`Error: ${plain(error instanceof Error ? error.message : String(error))}\n`);
-    if (error instanceof Misuse) printUsageHint();
+    cli.printError(`Error: ${sanitizeForTerminal(error instanceof Error ? error.message : String(error))}\n`);
+    if (error instanceof UsageError) printUsageHint();
     if (isApiError(error, 'Forbidden'))
-      cli.complain(`Run '${helpCommand} --help' to see the RBAC permissions that this command requires.\n`);
+      cli.printError(`Run '${helpCommand} --help' to see the RBAC permissions that this command requires.\n`);
     return error instanceof CommandError ? error.exitCode : ExitCode.error;
   }
 }
 
-function createProgram(cli: Cli, setExitCode: (code: number) => void): Command {
+function createProgram(cli: CliEnvironment, setExitCode: (code: number) => void): Command {
   const program = new Command('kubectl openstack')
     .description('Inspect, troubleshoot and operate OpenStack control planes that openstack-operator manages.')
     .option(
@@ -104,8 +104,8 @@ function createProgram(cli: Cli, setExitCode: (code: number) => void): Command {
     .configureHelp({ showGlobalOptions: true, helpWidth: 100, subcommandTerm: (command) => command.name() })
     .configureOutput({
       writeOut: cli.print,
-      writeErr: cli.complain,
-      outputError: (text, write) => write(plain(text).replace(/^error:/, 'Error:')),
+      writeErr: cli.printError,
+      outputError: (text, write) => write(sanitizeForTerminal(text).replace(/^error:/, 'Error:')),
     })
     .exitOverride()
     .addHelpText('after', `${exitCodeHelp}\n\nRun 'kubectl openstack COMMAND --help' for options and examples.`);
@@ -127,7 +127,7 @@ function createProgram(cli: Cli, setExitCode: (code: number) => void): Command {
   return program;
 }
 
-async function connect(cli: Cli, flags: GlobalFlags, args: readonly string[]): Promise<CommandContext> {
+async function connect(cli: CliEnvironment, flags: GlobalFlags, args: readonly string[]): Promise<CommandContext> {
   const cluster = {
     ...(flags.kubeconfig === undefined ? {} : { kubeconfig: flags.kubeconfig }),
     ...(flags.context === undefined ? {} : { context: flags.context }),
@@ -137,8 +137,13 @@ async function connect(cli: Cli, flags: GlobalFlags, args: readonly string[]): P
   const capture = async (...command: readonly string[]): Promise<string> => {
     let output = '';
     const append = (text: string): void => void (output += text);
-    const connected = () => Promise.resolve(connection);
-    await run([...command, ...kubectlFlags], { ...cli, connect: connected, print: append, complain: append });
+    const reuseConnection = () => Promise.resolve(connection);
+    await runCli([...command, ...kubectlFlags], {
+      ...cli,
+      connect: reuseConnection,
+      print: append,
+      printError: append,
+    });
     return output;
   };
   const namespace = flags.allNamespaces === true ? undefined : (flags.namespace ?? connection.namespace);
@@ -152,19 +157,19 @@ function formatExamples(examples: CommandDefinition['examples']): string {
 
 /** Returns the CLI reference page in Markdown. It consists of the help of each command. */
 export async function renderCliReference(): Promise<string> {
-  const help = async (...args: readonly string[]): Promise<string> => {
+  const renderHelp = async (...args: readonly string[]): Promise<string> => {
     let output = '';
     // Help needs only an output stream.
-    await run([...args, '--help'], { print: (text) => void (output += text) } as Cli);
+    await runCli([...args, '--help'], { print: (text) => void (output += text) } as CliEnvironment);
     return `\`\`\`text\n${output.replace(/\nGlobal Options:\n(?: .*\n)+/, '')}\`\`\`\n`;
   };
   const names = [...Object.values(commandGroups).flatMap((group) => group.map(({ name }) => name)), 'completion'];
-  const sections = await Promise.all(names.map(async (name) => `## ${name}\n\n${await help(name)}`));
+  const sections = await Promise.all(names.map(async (name) => `## ${name}\n\n${await renderHelp(name)}`));
   return [
     '# kubectl plugin (CLI)\n',
     '<!-- Generated by `npm run generate` from src/cli. Do not edit. -->\n',
     'This page lists the commands of `kubectl openstack`. The options in the first section apply to every command.\n',
-    await help(),
+    await renderHelp(),
     ...sections,
   ].join('\n');
 }

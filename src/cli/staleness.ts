@@ -1,35 +1,53 @@
 import type { KubeClient } from '../kube/client.ts';
-import { patienceMs } from '../web/instances.ts';
-import type { Cli } from './cli.ts';
-import { readCloud, type Entry } from './cloud.ts';
-import { homeOf, pulseOf, remedyOf } from './operator.ts';
-import { silenceText, unreadText } from './text.ts';
+import { reconcileGracePeriodMs } from '../web/instances.ts';
+import type { CliEnvironment } from './cli.ts';
+import { listCustomResources, type ResourceEntry } from './cloud.ts';
+import { getOperatorNamespace, checkOperatorHealth, adviceForMissingLeader } from './operator.ts';
+import { formatOperatorDownWarning, formatLeaseForbiddenWarning } from './text.ts';
 
 /** All resources; those that no operator looks after are as nobody knows, and why is said. */
-export async function readWithDoubt(
+export async function listWithStaleness(
   client: KubeClient,
-  { kinds, clock }: Cli,
+  { kinds, clock }: CliEnvironment,
   namespace: string | undefined,
-): Promise<{ readonly all: readonly Entry[]; readonly doubts: string; readonly heard: string | undefined }> {
-  const all = await readCloud(client, kinds, namespace, clock.now());
+): Promise<{
+  readonly all: readonly ResourceEntry[];
+  readonly warnings: string;
+  readonly lastHeartbeat: string | undefined;
+}> {
+  const all = await listCustomResources(client, kinds, namespace, clock.now());
   // One that was just made bears no name of an operator yet.
-  const isNew = ({ cr: { metadata } }: Entry): boolean =>
-    clock.now() - Date.parse(metadata.creationTimestamp ?? '') < patienceMs;
-  const homes = new Set(all.filter((entry) => !isNew(entry)).map(({ cr }) => homeOf(cr)));
-  const pulses = new Map(
-    await Promise.all([...homes].map(async (place) => [place, await pulseOf(client, clock, place)] as const)),
+  const isNew = ({ cr: { metadata } }: ResourceEntry): boolean =>
+    clock.now() - Date.parse(metadata.creationTimestamp ?? '') < reconcileGracePeriodMs;
+  const operatorNamespaces = new Set(all.filter((entry) => !isNew(entry)).map(({ cr }) => getOperatorNamespace(cr)));
+  const healthByNamespace = new Map(
+    await Promise.all(
+      [...operatorNamespaces].map(
+        async (operatorNamespace) =>
+          [operatorNamespace, await checkOperatorHealth(client, clock, operatorNamespace)] as const,
+      ),
+    ),
   );
-  const doubts = await Promise.all(
-    [...pulses].map(async ([place, pulse]) => {
-      if (pulse.is === 'there') return '';
-      if (pulse.is === 'unread') return unreadText(place);
-      return silenceText(pulse, await remedyOf(client, place), clock.now());
+  const warnings = await Promise.all(
+    [...healthByNamespace].map(async ([operatorNamespace, operatorHealth]) => {
+      if (operatorHealth.state === 'there') return '';
+      if (operatorHealth.state === 'unread') return formatLeaseForbiddenWarning(operatorNamespace);
+      return formatOperatorDownWarning(
+        operatorHealth,
+        await adviceForMissingLeader(client, operatorNamespace),
+        clock.now(),
+      );
     }),
   );
-  const isSilent = ({ cr }: Entry): boolean => ['silent', 'absent'].includes(pulses.get(homeOf(cr))?.is ?? '');
+  const isOperatorDown = ({ cr }: ResourceEntry): boolean =>
+    ['silent', 'absent'].includes(healthByNamespace.get(getOperatorNamespace(cr))?.state ?? '');
   return {
-    all: all.map((entry) => (isSilent(entry) ? { ...entry, summary: { ...entry.summary, health: 'unknown' } } : entry)),
-    doubts: doubts.join(''),
-    heard: [...pulses.values()].flatMap((pulse) => (pulse.is === 'there' ? [pulse.at] : [])).sort()[0],
+    all: all.map((entry) =>
+      isOperatorDown(entry) ? { ...entry, summary: { ...entry.summary, health: 'unknown' } } : entry,
+    ),
+    warnings: warnings.join(''),
+    lastHeartbeat: [...healthByNamespace.values()]
+      .flatMap((operatorHealth) => (operatorHealth.state === 'there' ? [operatorHealth.renewedAt] : []))
+      .sort()[0],
   };
 }

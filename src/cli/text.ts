@@ -1,12 +1,12 @@
-import { plain } from '../kube/plain.ts';
-import type { Advice } from '../web/advice.ts';
-import type { Happening } from '../web/past/happenings.ts';
-import { isOpen, readyIn, messageOf, type Summary } from '../web/instances.ts';
-import { keyFor } from '../web/keys.ts';
-import { glyphs, words, type Health } from '../web/health.ts';
-import type { Trace, Why } from './answers.ts';
-import type { Entry } from './cloud.ts';
-import type { Pulse } from './operator.ts';
+import { sanitizeForTerminal } from '../kube/plain.ts';
+import type { SuggestedAction } from '../web/advice.ts';
+import type { TimelineEntry } from '../web/past/happenings.ts';
+import { isUnreadyOrOutdated, countReadyResources, getStatusMessage, type ResourceSummary } from '../web/instances.ts';
+import { formatResourceKey } from '../web/keys.ts';
+import { healthGlyphs, healthLabels, type ResourceHealth } from '../web/health.ts';
+import type { DependencyTree, ResourceDiagnosis } from './answers.ts';
+import type { ResourceEntry } from './cloud.ts';
+import type { OperatorHealth } from './operator.ts';
 
 interface TableLayout {
   readonly withNamespace: boolean;
@@ -18,92 +18,114 @@ interface TableLayout {
 const maxMessageLength = 100;
 
 /** Formats a table whose last column holds messages, and truncates them unless `isWide` is set. */
-function messageTable(rows: readonly (readonly string[])[], isWide: boolean): string {
+function formatMessageTable(rows: readonly (readonly string[])[], isWide: boolean): string {
   const isTooLong = (row: readonly string[]): boolean => (row.at(-1) ?? '').length > maxMessageLength;
-  if (isWide || !rows.some(isTooLong)) return table(rows);
+  if (isWide || !rows.some(isTooLong)) return formatTable(rows);
   const truncate = (row: readonly string[]): readonly string[] =>
     isTooLong(row) ? [...row.slice(0, -1), `${row.at(-1)?.slice(0, maxMessageLength - 1)}…`] : row;
-  return `${table(rows.map(truncate))}\nTo show the full messages, use -o wide.\n`;
+  return `${formatTable(rows.map(truncate))}\nTo show the full messages, use -o wide.\n`;
 }
 
 /** Returns `1 object` or `2 objects`. */
-export function plural(count: number, noun: string): string {
+export function pluralize(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
-export function statusText(entries: readonly Entry[], now: number, { withNamespace, isWide }: TableLayout): string {
+export function formatStatusTable(
+  entries: readonly ResourceEntry[],
+  now: number,
+  { withNamespace, isWide }: TableLayout,
+): string {
   const isAllReady = entries.every(({ summary }) => summary.ready === 'True' && summary.available !== 'False');
   const rows = entries.map(({ summary }) => [
     ...(withNamespace ? [summary.namespace] : []),
-    `${glyphs[summary.health]} ${summary.kind}/${summary.name}`,
+    `${healthGlyphs[summary.health]} ${summary.kind}/${summary.name}`,
     summary.state,
-    ...(isAllReady ? [] : [answers[summary.available]]),
-    summary.since === undefined ? '' : `${span(now - Date.parse(summary.since))} ago`,
-    isOpen(summary) ? messageOf(summary) : '',
+    ...(isAllReady ? [] : [availabilityLabels[summary.available]]),
+    summary.since === undefined ? '' : `${formatDuration(now - Date.parse(summary.since))} ago`,
+    isUnreadyOrOutdated(summary) ? getStatusMessage(summary) : '',
   ]);
-  const head = ['  RESOURCE', 'STATE', ...(isAllReady ? [] : ['AVAILABLE']), 'SINCE', 'MESSAGE'];
-  return `${headlineOf(entries)}\n\n${messageTable([[...(withNamespace ? ['NAMESPACE'] : []), ...head], ...rows], isWide)}`;
+  const header = ['  RESOURCE', 'STATE', ...(isAllReady ? [] : ['AVAILABLE']), 'SINCE', 'MESSAGE'];
+  return `${formatHeadline(entries)}\n\n${formatMessageTable([[...(withNamespace ? ['NAMESPACE'] : []), ...header], ...rows], isWide)}`;
 }
 
-const answers = { True: 'yes', False: 'no', Unknown: '?' } as const;
+const availabilityLabels = { True: 'yes', False: 'no', Unknown: '?' } as const;
 
 /** What nobody has looked at counts neither way. */
-function headlineOf(entries: readonly Entry[]): string {
+function formatHeadline(entries: readonly ResourceEntry[]): string {
   const summaries = entries.map(({ summary }) => summary);
   const known = summaries.filter(({ health }) => health !== 'unknown');
-  const [ready, all] = [readyIn(known), summaries.length];
-  if (all === 0) return 'No OpenStack resources exist yet.';
+  const [ready, total] = [countReadyResources(known), summaries.length];
+  if (total === 0) return 'No OpenStack resources exist yet.';
   if (known.length === 0)
-    return `The current status is unknown. At the last update, ${readyIn(summaries)} of ${all} resources were Ready.`;
+    return `The current status is unknown. At the last update, ${countReadyResources(summaries)} of ${total} resources were Ready.`;
   const serving = known.filter((summary) => summary.ready !== 'True' && summary.available === 'True').length;
   const scaledDown = known.filter(({ available }) => available === 'False').length;
   const verb = (count: number): string => (count === 1 ? 'is' : 'are');
   return [
-    ready === all && all > 1
-      ? `All ${all} resources are Ready.`
-      : `${ready} of ${plural(all, 'resource')} ${verb(all)} Ready.`,
+    ready === total && total > 1
+      ? `All ${total} resources are Ready.`
+      : `${ready} of ${pluralize(total, 'resource')} ${verb(total)} Ready.`,
     ...(serving > 0 ? [`${serving} ${verb(serving)} not Ready but can still serve requests.`] : []),
-    ...(known.length < all ? [`The status of ${plural(all - known.length, 'resource')} is unknown.`] : []),
-    ...(ready === all && scaledDown > 0
+    ...(known.length < total ? [`The status of ${pluralize(total - known.length, 'resource')} is unknown.`] : []),
+    ...(ready === total && scaledDown > 0
       ? [`${scaledDown} ${verb(scaledDown)} unavailable because a component is scaled to zero.`]
       : []),
   ].join(' ');
 }
 
 /** Told also where all is Ready. */
-export function lacksText(lacks: readonly string[]): string {
-  return lacks.length === 0 ? '' : `\n${lacks.map((line) => `Note: ${plain(line)}\n`).join('')}`;
+export function formatMissingCapabilities(messages: readonly string[]): string {
+  return messages.length === 0 ? '' : `\n${messages.map((line) => `Note: ${sanitizeForTerminal(line)}\n`).join('')}`;
 }
 
 /** Of one resource, with its steps. */
-export function whyText(why: Why, now: number): string {
-  const steps = table(
-    why.steps.map(({ name, done, message }) => [
-      `  ${done ? glyphs.done : glyphs.failed} ${name}`,
-      message === why.message ? '(see above)' : message,
+export function formatDiagnosis(diagnosis: ResourceDiagnosis, now: number): string {
+  const steps = formatTable(
+    diagnosis.steps.map(({ name, done, message }) => [
+      `  ${done ? healthGlyphs.done : healthGlyphs.failed} ${name}`,
+      message === diagnosis.message ? '(see above)' : message,
     ]),
   );
-  return plain([headOf(why, now), why.message, '', steps, restOf(why, now)].join('\n').trimEnd()) + '\n';
+  return (
+    sanitizeForTerminal(
+      [formatDiagnosisHeader(diagnosis, now), diagnosis.message, '', steps, formatDiagnosisDetails(diagnosis, now)]
+        .join('\n')
+        .trimEnd(),
+    ) + '\n'
+  );
 }
 
 /** Of a whole cloud: a block for each cause, with all that it holds up. */
-export function whyAllText(roots: readonly Why[], entries: readonly Entry[], now: number): string {
-  if (roots.length === 0) return `${headlineOf(entries)}\n`;
-  const causes = `Found ${plural(roots.length, 'root cause')}${roots.length === 1 ? '' : ', most urgent first'}.`;
-  const blocks = roots.map((why) => [headOf(why, now), why.message, restOf(why, now)].join('\n').trimEnd());
-  return plain([`${headlineOf(entries)} ${causes}`, ...blocks].join('\n\n')) + '\n';
+export function formatRootCauses(
+  roots: readonly ResourceDiagnosis[],
+  entries: readonly ResourceEntry[],
+  now: number,
+): string {
+  if (roots.length === 0) return `${formatHeadline(entries)}\n`;
+  const causes = `Found ${pluralize(roots.length, 'root cause')}${roots.length === 1 ? '' : ', most urgent first'}.`;
+  const blocks = roots.map((diagnosis) =>
+    [formatDiagnosisHeader(diagnosis, now), diagnosis.message, formatDiagnosisDetails(diagnosis, now)]
+      .join('\n')
+      .trimEnd(),
+  );
+  return sanitizeForTerminal([`${formatHeadline(entries)} ${causes}`, ...blocks].join('\n\n')) + '\n';
 }
 
-function headOf({ health, kind, name, state, since, available, failures, retryAt }: Why, now: number): string {
-  const time = since === undefined ? '' : ` for ${span(now - Date.parse(since))}`;
-  const left = retryAt === undefined ? undefined : Date.parse(retryAt) - now;
-  const retry = left === undefined ? '' : left > 0 ? `, next attempt in ${span(left)}` : ', retrying now';
-  const serves = health !== 'done' && available === 'True' ? ', still available' : '';
-  const tries = failures > 0 ? ` (${plural(failures, 'failed attempt')}${retry})` : '';
-  return `${glyphs[health]} ${kind}/${name}  ${words[health]}, in state ${state}${time}${serves}${tries}`;
+function formatDiagnosisHeader(
+  { health, kind, name, state, since, available, failures, retryAt }: ResourceDiagnosis,
+  now: number,
+): string {
+  const duration = since === undefined ? '' : ` for ${formatDuration(now - Date.parse(since))}`;
+  const retryInMs = retryAt === undefined ? undefined : Date.parse(retryAt) - now;
+  const retry =
+    retryInMs === undefined ? '' : retryInMs > 0 ? `, next attempt in ${formatDuration(retryInMs)}` : ', retrying now';
+  const availability = health !== 'done' && available === 'True' ? ', still available' : '';
+  const attempts = failures > 0 ? ` (${pluralize(failures, 'failed attempt')}${retry})` : '';
+  return `${healthGlyphs[health]} ${kind}/${name}  ${healthLabels[health]}, in state ${state}${duration}${availability}${attempts}`;
 }
 
-const acts = {
+const recoveryMessages = {
   Wait: 'The operator continues automatically. No action is required.',
   Dependency: 'The operator continues automatically after the problem with the dependency is resolved.',
   Retry: 'The operator keeps retrying the failed operation until the cause is fixed.',
@@ -111,8 +133,11 @@ const acts = {
 } as const;
 
 /** What is behind it, whom it holds up, and what to do. */
-function restOf({ cause, root, pod, blocks, similar, advice, ...why }: Why, now: number): string {
-  const way = [
+function formatDiagnosisDetails(
+  { cause, root, pod, blocks, similar, advice, ...diagnosis }: ResourceDiagnosis,
+  now: number,
+): string {
+  const causeChain = [
     ...[...(cause?.through ?? []), ...(root === undefined ? [] : [root])].map(({ kind, name }) => `${kind}/${name}`),
     ...(pod === undefined ? [] : [`Pod/${pod.name}`]),
     ...(pod?.lostNode === undefined ? [] : [`Node/${pod.lostNode.name}`]),
@@ -120,88 +145,100 @@ function restOf({ cause, root, pod, blocks, similar, advice, ...why }: Why, now:
   const rows: [string, string | undefined][] = [
     [
       'Blocked by:',
-      root === undefined || way.at(-1) === `${why.kind}/${why.name}` ? undefined : [...new Set(way)].join(' → '),
+      root === undefined || causeChain.at(-1) === `${diagnosis.kind}/${diagnosis.name}`
+        ? undefined
+        : [...new Set(causeChain)].join(' → '),
     ],
-    ['Cause:', why.message.includes(cause?.message ?? '') ? undefined : cause?.message],
-    ['Since:', root === undefined ? undefined : when(root.since, now)],
+    ['Cause:', diagnosis.message.includes(cause?.message ?? '') ? undefined : cause?.message],
+    ['Since:', root === undefined ? undefined : formatTimeWithAge(root.since, now)],
     [
       'Last exit:',
       pod?.ended &&
-        `${when(pod.ended.at, now)}, exit code ${pod.ended.exitCode}${pod.ended.reason === 'OOMKilled' ? ' (out of memory)' : ''}, ${plural(pod.restarts, 'restart')}${pod.container === undefined ? '' : `, container ${pod.container}`}`,
+        `${formatTimeWithAge(pod.ended.at, now)}, exit code ${pod.ended.exitCode}${pod.ended.reason === 'OOMKilled' ? ' (out of memory)' : ''}, ${pluralize(pod.restarts, 'restart')}${pod.container === undefined ? '' : `, container ${pod.container}`}`,
     ],
-    ['Terminating:', pod?.endsSince && endText(pod.endsSince, now)],
+    ['Terminating:', pod?.endsSince && formatGracePeriod(pod.endsSince, now)],
     [
       'Probe failure:',
-      pod?.probe && `${when(pod.probe.at, now)}, ${plural(pod.probe.count, 'time')}: ${pod.probe.message}`,
+      pod?.probe &&
+        `${formatTimeWithAge(pod.probe.at, now)}, ${pluralize(pod.probe.count, 'time')}: ${pod.probe.message}`,
     ],
-    ['Node:', pod?.lostNode && `Unreachable since ${when(pod.lostNode.since, now)}`],
-    ['Recent change:', changeText(why, now)],
+    ['Node:', pod?.lostNode && `Unreachable since ${formatTimeWithAge(pod.lostNode.since, now)}`],
+    ['Recent change:', formatRecentChange(diagnosis, now)],
     [
       'Recovery:',
-      root === undefined ? undefined : acts[root.needs === 'Wait' && why.health === 'failed' ? 'Retry' : root.needs],
+      root === undefined
+        ? undefined
+        : recoveryMessages[root.needs === 'Wait' && diagnosis.health === 'failed' ? 'Retry' : root.needs],
     ],
     ['Same cause:', similar.length === 0 ? undefined : similar.join(', ')],
     ['Blocks:', blocks.length === 0 ? undefined : blocks.join(', ')],
   ];
-  const told = table(rows.flatMap(([name, value]) => (value === undefined ? [] : [[`  ${name}`, value]])));
-  const todo =
+  const details = formatTable(rows.flatMap(([name, value]) => (value === undefined ? [] : [[`  ${name}`, value]])));
+  const suggestion =
     advice === undefined
       ? ''
       : [`Suggested action: ${advice.description}`, ...advice.commands.map((line) => `  ${line}`)].join('\n');
-  return [told, todo].filter((part) => part !== '').join('\n');
+  return [details, suggestion].filter((part) => part !== '').join('\n');
 }
 
-function endText(at: string, now: number): string {
-  const isDue = Date.parse(at) <= now;
-  return isDue
-    ? `The termination grace period ended at ${when(at, now)}, but the Pod still exists.`
+function formatGracePeriod(at: string, now: number): string {
+  const hasExpired = Date.parse(at) <= now;
+  return hasExpired
+    ? `The termination grace period ended at ${formatTimeWithAge(at, now)}, but the Pod still exists.`
     : `The termination grace period of the Pod ends at ${at.slice(11)}.`;
 }
 
 /** Whether it is an outage or the work of somebody who changed something. */
-function changeText(
-  { wasReadyUntil, changed }: Pick<Why, 'wasReadyUntil' | 'changed'>,
+function formatRecentChange(
+  { wasReadyUntil, changed }: Pick<ResourceDiagnosis, 'wasReadyUntil' | 'changed'>,
   now: number,
 ): string | undefined {
   if (wasReadyUntil === undefined) return undefined;
-  const before = changed === undefined ? Infinity : Date.parse(wasReadyUntil) - Date.parse(changed.at);
-  if (changed === undefined || before > recentMs)
-    return `No recent spec change. The custom resource was Ready until ${when(wasReadyUntil, now)}.`;
-  const how = before < 0 ? `at ${when(changed.at, now)}` : `${span(before)} before the resource became not Ready`;
-  return `${changed.what === 'spec' ? 'The spec was changed' : 'A rotation was requested'} by ${changed.by} ${how}.`;
+  const leadTimeMs = changed === undefined ? Infinity : Date.parse(wasReadyUntil) - Date.parse(changed.at);
+  if (changed === undefined || leadTimeMs > recentChangeWindowMs)
+    return `No recent spec change. The custom resource was Ready until ${formatTimeWithAge(wasReadyUntil, now)}.`;
+  const timing =
+    leadTimeMs < 0
+      ? `at ${formatTimeWithAge(changed.at, now)}`
+      : `${formatDuration(leadTimeMs)} before the resource became not Ready`;
+  return `${changed.what === 'spec' ? 'The spec was changed' : 'A rotation was requested'} by ${changed.by} ${timing}.`;
 }
 
 /** A change may take so long to show. */
-const recentMs = 10 * 60_000;
+const recentChangeWindowMs = 10 * 60_000;
 
 /** A moment, and how long ago that is. */
-export function when(at: string, now: number): string {
+export function formatTimeWithAge(at: string, now: number): string {
   const ms = Date.parse(at);
   if (Number.isNaN(ms)) return 'an unknown time';
   const text = new Date(ms).toISOString();
   const isToday = now - ms < 20 * 3_600_000;
-  return `${isToday ? text.slice(11, 19) : text.slice(0, 19).replace('T', ' ')}Z (${span(now - ms)} ago)`;
+  return `${isToday ? text.slice(11, 19) : text.slice(0, 19).replace('T', ' ')}Z (${formatDuration(now - ms)} ago)`;
 }
 
-export function heardText(at: string | undefined, now: number): string {
+export function formatOperatorHeartbeat(at: string | undefined, now: number): string {
   return at === undefined
     ? ''
-    : `\nThe operator is running (last heartbeat ${span(Math.max(0, now - Date.parse(at)))} ago).\n`;
+    : `\nThe operator is running (last heartbeat ${formatDuration(Math.max(0, now - Date.parse(at)))} ago).\n`;
 }
 
-export function unreadText(home: string): string {
-  return `Warning: Could not check whether the operator is running, because you do not have permission to get its Lease in namespace ${plain(home)}.\n\n`;
+export function formatLeaseForbiddenWarning(operatorNamespace: string): string {
+  return `Warning: Could not check whether the operator is running, because you do not have permission to get its Lease in namespace ${sanitizeForTerminal(operatorNamespace)}.\n\n`;
 }
 
 /** Nobody keeps these statuses up to date. */
-export function silenceText(pulse: Pulse, advice: Advice, now: number): string {
-  const says =
-    pulse.is === 'silent' && pulse.since !== undefined
-      ? `The last heartbeat of the operator was at ${when(pulse.since, now)}. The status below may be out of date.`
+export function formatOperatorDownWarning(
+  operatorHealth: OperatorHealth,
+  advice: SuggestedAction,
+  now: number,
+): string {
+  const warning =
+    operatorHealth.state === 'silent' && operatorHealth.since !== undefined
+      ? `The last heartbeat of the operator was at ${formatTimeWithAge(operatorHealth.since, now)}. The status below may be out of date.`
       : 'No operator has run in this cluster, so the status below is not being updated.';
-  return plain(
+  return sanitizeForTerminal(
     [
-      `Warning: ${says}`,
+      `Warning: ${warning}`,
       `  Suggested action: ${advice.description}`,
       ...advice.commands.map((line) => `    ${line}`),
       '',
@@ -210,34 +247,34 @@ export function silenceText(pulse: Pulse, advice: Advice, now: number): string {
   );
 }
 
-export function traceText(trace: Trace, indent = ''): string {
-  const { kind, name, health, state, waitingFor, uses, blockedBy } = trace;
-  const inner = `${indent}   `;
-  const says = waitingFor === undefined ? '' : `  ${waitingFor}`;
-  const glyph = glyphs[(health ?? 'failed') as Health];
-  const head = !trace.exists
-    ? trace.step === undefined
+export function formatDependencyTree(tree: DependencyTree, indent = ''): string {
+  const { kind, name, health, state, waitingFor, uses, blockedBy } = tree;
+  const childIndent = `${indent}   `;
+  const waitingText = waitingFor === undefined ? '' : `  ${waitingFor}`;
+  const glyph = healthGlyphs[(health ?? 'failed') as ResourceHealth];
+  const header = !tree.exists
+    ? tree.step === undefined
       ? `${glyph} ${kind}/${name}  does not exist`
       : `  ${kind}/${name}  not created yet`
-    : `${glyph} ${kind}/${name}  ${trace.again === true ? '(see above)' : `${state}${says}`}`;
-  const lines = uses.map((used, index) => {
-    const begins = used.step !== undefined && used.step !== uses[index - 1]?.step;
-    const title = begins ? `${inner}${used.step}\n` : '';
-    return `${title}${traceText(used, used.step === undefined ? inner : `${inner}   `)}`;
+    : `${glyph} ${kind}/${name}  ${tree.again === true ? '(see above)' : `${state}${waitingText}`}`;
+  const lines = uses.map((child, index) => {
+    const startsNewStep = child.step !== undefined && child.step !== uses[index - 1]?.step;
+    const title = startsNewStep ? `${childIndent}${child.step}\n` : '';
+    return `${title}${formatDependencyTree(child, child.step === undefined ? childIndent : `${childIndent}   `)}`;
   });
-  const held = blockedBy === undefined ? '' : `${inner}${glyph} ${plain(blockedBy)}\n`;
-  return `${indent}${plain(head)}\n${lines.join('')}${held}`;
+  const blockerLine = blockedBy === undefined ? '' : `${childIndent}${glyph} ${sanitizeForTerminal(blockedBy)}\n`;
+  return `${indent}${sanitizeForTerminal(header)}\n${lines.join('')}${blockerLine}`;
 }
 
 /** Arrows, and outages among them with how long they took. */
-export function historyText(
-  history: readonly Happening[],
+export function formatHistoryTable(
+  history: readonly TimelineEntry[],
   now: number,
   { withNamespace, isWide }: TableLayout,
 ): string {
   if (history.length === 0) return 'No state transitions or outages found.\n';
   const hasOutage = history.some(({ outage }) => outage !== undefined);
-  return messageTable(
+  return formatMessageTable(
     [
       [
         'TIME',
@@ -250,9 +287,9 @@ export function historyText(
       ],
       ...history.map(({ at, namespace, kind, name, from, to, why, outage, blocked = [] }) => [
         at.replace(/\.\d+Z$/, 'Z'),
-        ...(hasOutage ? [outage === undefined ? '' : endOf(outage, now)] : []),
+        ...(hasOutage ? [outage === undefined ? '' : formatOutageEnd(outage, now)] : []),
         ...(withNamespace ? [namespace] : []),
-        `${outage === undefined ? ' ' : glyphs.failed} ${kind}/${name}`,
+        `${outage === undefined ? ' ' : healthGlyphs.failed} ${kind}/${name}`,
         from,
         to,
         [
@@ -267,38 +304,44 @@ export function historyText(
   );
 }
 
-function endOf({ startTime, endTime }: NonNullable<Happening['outage']>, now: number): string {
+function formatOutageEnd({ startTime, endTime }: NonNullable<TimelineEntry['outage']>, now: number): string {
   const ms = (endTime === undefined ? now : Date.parse(endTime)) - Date.parse(startTime ?? '');
-  return `${endTime ?? 'ongoing'} (${startTime === undefined ? 'start time unknown' : span(ms)})`;
+  return `${endTime ?? 'ongoing'} (${startTime === undefined ? 'start time unknown' : formatDuration(ms)})`;
 }
 
 /** A line for each resource that does not stand as it stood before. */
-export function changesText(
-  before: readonly Entry[],
-  after: readonly Entry[],
+export function formatStatusChanges(
+  before: readonly ResourceEntry[],
+  after: readonly ResourceEntry[],
   now: number,
   withNamespace: boolean,
 ): string {
   const at = new Date(now).toISOString().slice(11, 19);
-  const place = ({ namespace, kind, name }: Summary): string =>
+  const formatName = ({ namespace, kind, name }: ResourceSummary): string =>
     `${withNamespace ? `${namespace}  ` : ''}${kind}/${name}`;
-  const lineOf = ({ summary }: Entry): string =>
-    `${glyphs[summary.health]} ${place(summary)}  ${summary.state}${summary.waitingFor === undefined ? '' : `  ${summary.waitingFor}`}`;
-  const old = new Set(before.map(lineOf));
-  const still = new Set(after.map(({ summary }) => keyFor(summary)));
+  const formatLine = ({ summary }: ResourceEntry): string =>
+    `${healthGlyphs[summary.health]} ${formatName(summary)}  ${summary.state}${summary.waitingFor === undefined ? '' : `  ${summary.waitingFor}`}`;
+  const previousLines = new Set(before.map(formatLine));
+  const remainingKeys = new Set(after.map(({ summary }) => formatResourceKey(summary)));
   const lines = [
-    ...before.filter(({ summary }) => !still.has(keyFor(summary))).map(({ summary }) => `  ${place(summary)}  deleted`),
-    ...after.map(lineOf).filter((line) => !old.has(line)),
-    ...(after.length > 0 && after.every(({ summary }) => summary.ready === 'True') ? [`  ${headlineOf(after)}`] : []),
+    ...before
+      .filter(({ summary }) => !remainingKeys.has(formatResourceKey(summary)))
+      .map(({ summary }) => `  ${formatName(summary)}  deleted`),
+    ...after.map(formatLine).filter((line) => !previousLines.has(line)),
+    ...(after.length > 0 && after.every(({ summary }) => summary.ready === 'True')
+      ? [`  ${formatHeadline(after)}`]
+      : []),
   ];
-  return lines.map((line) => `${at} ${plain(line).replaceAll('\n', ' ')}\n`).join('');
+  return lines.map((line) => `${at} ${sanitizeForTerminal(line).replaceAll('\n', ' ')}\n`).join('');
 }
 
 /** Columns as wide as they have to be; the last as long as it is. */
-export function table(rows: readonly (readonly string[])[]): string {
-  const clean = rows.map((row) => row.map((cell) => plain(cell).replaceAll('\n', ' ')));
-  const widths = (clean[0] ?? []).map((_, column) => Math.max(...clean.map((row) => [...(row[column] ?? '')].length)));
-  return clean
+export function formatTable(rows: readonly (readonly string[])[]): string {
+  const sanitized = rows.map((row) => row.map((cell) => sanitizeForTerminal(cell).replaceAll('\n', ' ')));
+  const widths = (sanitized[0] ?? []).map((_, column) =>
+    Math.max(...sanitized.map((row) => [...(row[column] ?? '')].length)),
+  );
+  return sanitized
     .map((row) =>
       row
         .map((cell, column) =>
@@ -311,7 +354,7 @@ export function table(rows: readonly (readonly string[])[]): string {
     .join('');
 }
 
-export function span(ms: number): string {
+export function formatDuration(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
   if (seconds < 60) return `${seconds}s`;
   const minutes = Math.floor(seconds / 60);

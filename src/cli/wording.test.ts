@@ -1,27 +1,36 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { conditionOf, namespace, withOther } from '../../test/support/cloud.ts';
+import { conditionOf, namespace, withClientOverrides } from '../../test/support/cloud.ts';
 import { stableText } from '../../test/support/messages.ts';
-import { bringUp, cloud, err, lead, openTerminal, out, override, say } from '../../test/support/terminal.ts';
+import {
+  startCliFixtureWithKeystone,
+  cliTestCluster,
+  capturedStderr,
+  startLeadingOperator,
+  resetCliFixture,
+  capturedStdout,
+  overrideCliDependencies,
+  runCliCommand,
+} from '../../test/support/terminal.ts';
 import { ApiError } from '../kube/errors.ts';
 import { Builtin } from '../kube/object.ts';
 
 // Holds the wording of the commands that act on a cloud. The snapshots of run*.test.ts cover the other commands.
 // After you change a message, run `vitest -u` and review the difference.
 
-beforeEach(() => openTerminal());
-afterEach(() => cloud.world.stop());
+beforeEach(() => resetCliFixture());
+afterEach(() => cliTestCluster.world.stop());
 
 /** Runs a command, declines its questions, and compares its exit code and output with the snapshot file. */
 async function expectTranscript(command: string, situation?: string): Promise<void> {
   let questions = '';
-  override({
-    ask: (question) => {
+  overrideCliDependencies({
+    prompt: (question) => {
       questions += `${question}\n`;
       return Promise.resolve(false);
     },
   });
-  const code = await say(...command.split(' '));
-  const text = `${out}${questions}${err}exit code ${code}`
+  const code = await runCliCommand(...command.split(' '));
+  const text = `${capturedStdout}${questions}${capturedStderr}exit code ${code}`
     .replaceAll(/openstack-verify-\w+/g, 'openstack-verify-<suffix>')
     .replaceAll(/\d+ B\b/g, '<size>');
   expect(stableText(text)).toMatchSnapshot(situation === undefined ? command : `${command}, ${situation}`);
@@ -30,19 +39,19 @@ async function expectTranscript(command: string, situation?: string): Promise<vo
 it('without an operator', async () => {
   await expectTranscript('ui');
   await expectTranscript('teardown keystone/keystone');
-  await cloud.apply('MariaDB', 'mariadb', {}, { finalizers: ['openstack.k8s.io/cleanup'] });
+  await cliTestCluster.apply('MariaDB', 'mariadb', {}, { finalizers: ['openstack.k8s.io/cleanup'] });
   await expectTranscript('backup');
   await expectTranscript('clouds-yaml');
   await expectTranscript('adopt mariadb');
   await expectTranscript('teardown -n operator');
   await expectTranscript('teardown --yes --timeout 2m');
 
-  const { admin } = cloud;
-  const client = withOther(admin, {
+  const { admin } = cliTestCluster;
+  const client = withClientOverrides(admin, {
     list: (type, options) =>
       options?.namespace === undefined ? Promise.reject(new ApiError('Forbidden', 'no')) : admin.list(type, options),
   });
-  override({ connect: () => Promise.resolve({ client, namespace }) });
+  overrideCliDependencies({ connect: () => Promise.resolve({ client, namespace }) });
   await expectTranscript('teardown -n operator', 'without cluster-wide permissions');
 });
 
@@ -50,38 +59,40 @@ it.each([
   { secret: 'without an owner', isControlled: false },
   { secret: 'of another controller', isControlled: true },
 ])('with a conflicting Secret $secret', async ({ isControlled }) => {
-  const { apiVersion, kind, metadata } = await cloud.apply('Memcached', 'memcached');
+  const { apiVersion, kind, metadata } = await cliTestCluster.apply('Memcached', 'memcached');
   const ownerReferences = [{ apiVersion, kind, name: metadata.name, uid: metadata.uid!, controller: true }];
-  await cloud.admin.create(Builtin.Secret, {
+  await cliTestCluster.admin.create(Builtin.Secret, {
     apiVersion: 'v1',
     kind: 'Secret',
     metadata: { namespace, name: 'mariadb-root-password', ...(isControlled ? { ownerReferences } : {}) },
   });
-  await lead();
-  await cloud.apply('MariaDB', 'mariadb');
-  await cloud.clock.until(() => conditionOf(cloud.cr('MariaDB', 'mariadb'), 'Stalled')?.reason === 'NameConflict');
+  await startLeadingOperator();
+  await cliTestCluster.apply('MariaDB', 'mariadb');
+  await cliTestCluster.clock.advanceUntil(
+    () => conditionOf(cliTestCluster.cr('MariaDB', 'mariadb'), 'Stalled')?.reason === 'NameConflict',
+  );
   await expectTranscript('adopt mariadb');
   if (!isControlled) await expectTranscript('adopt mariadb --yes');
 });
 
 it('from a running cloud to its removal', async () => {
-  await bringUp();
-  const { admin } = cloud;
+  await startCliFixtureWithKeystone();
+  const { admin } = cliTestCluster;
 
-  await say('clouds-yaml');
-  expect(err).toMatchSnapshot('clouds-yaml');
-  const client = withOther(admin, {
+  await runCliCommand('clouds-yaml');
+  expect(capturedStderr).toMatchSnapshot('clouds-yaml');
+  const client = withClientOverrides(admin, {
     get: (type, ...rest) =>
       type.kind === 'Secret' ? Promise.reject(new ApiError('Forbidden', 'no')) : admin.get(type, ...rest),
   });
-  override({ connect: () => Promise.resolve({ client, namespace }) });
+  overrideCliDependencies({ connect: () => Promise.resolve({ client, namespace }) });
   await expectTranscript('clouds-yaml', 'without permission to get Secrets');
-  override({ connect: () => Promise.resolve({ client: admin, namespace }) });
+  overrideCliDependencies({ connect: () => Promise.resolve({ client: admin, namespace }) });
   await expectTranscript('backup', 'interrupted');
 
   const step = (ok: boolean): string => JSON.stringify({ step: 'token', ok, seconds: 1.5, message: 'details' });
   for (const [situation, log] of Object.entries({ passed: step(true), failed: step(false), 'no steps': 'a crash' })) {
-    override({ answerOf: () => Promise.resolve(`${log}\n`) });
+    overrideCliDependencies({ captureKubectl: () => Promise.resolve(`${log}\n`) });
     await expectTranscript('verify', situation);
   }
 
@@ -89,22 +100,22 @@ it('from a running cloud to its removal', async () => {
   await expectTranscript('retained --delete keystone/keystone', 'the resource exists');
   await expectTranscript('teardown');
 
-  const memcached = [cloud.typeOf('Memcached'), { namespace, name: 'memcached' }] as const;
+  const memcached = [cliTestCluster.typeOf('Memcached'), { namespace, name: 'memcached' }] as const;
   await admin.mergePatch(...memcached, { metadata: { finalizers: ['example.com/backup'] } });
-  await say('teardown', '--yes', '--timeout', '5m');
-  expect(out.split('\n').findLast((line) => line.includes('example.com/backup'))).toMatchSnapshot(
+  await runCliCommand('teardown', '--yes', '--timeout', '5m');
+  expect(capturedStdout.split('\n').findLast((line) => line.includes('example.com/backup'))).toMatchSnapshot(
     'teardown, foreign finalizer',
   );
   await admin.mergePatch(...memcached, { metadata: { finalizers: [] } });
-  await say('teardown', '--yes');
-  await cloud.clock.advance(60_000);
+  await runCliCommand('teardown', '--yes');
+  await cliTestCluster.clock.advance(60_000);
   await expectTranscript('teardown', 'all resources deleted');
 
   await expectTranscript('retained');
   await expectTranscript('retained --delete');
   await expectTranscript('retained --delete mariadb/mariadb -A');
   await expectTranscript('retained --delete mariadb/mariadb');
-  await cloud.apply('Keystone', 'second', { adminPasswordSecretName: 'keystone-admin-password' });
+  await cliTestCluster.apply('Keystone', 'second', { adminPasswordSecretName: 'keystone-admin-password' });
   await expectTranscript('retained --delete keystone/keystone', 'in use');
   await expectTranscript('clouds-yaml', 'Keystone is unavailable');
 });

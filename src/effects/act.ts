@@ -1,37 +1,40 @@
-import type { Due } from '../machines/engine/child.ts';
-import { apply } from './apply.ts';
-import { create } from './create.ts';
-import { generate } from './generate.ts';
-import type { EffectResult, Hands } from './ports.ts';
-import { reclaim } from './reclaim.ts';
-import { remove } from './remove.ts';
-import { rotate } from './rotate.ts';
+import type { Action } from '../machines/engine/child.ts';
+import { applyObject } from './apply.ts';
+import { createObject } from './create.ts';
+import { createGeneratedSecret } from './generate.ts';
+import type { EffectResult, EffectContext } from './ports.ts';
+import { relabelObject } from './reclaim.ts';
+import { deleteObject } from './remove.ts';
+import { rotateSecret } from './rotate.ts';
 
 /**
  * Executes one action. It is idempotent. Throws an ApiError, or a TerminalError if manual intervention is required.
  * Resolves to `'skipped'` if the action was based on a stale cache and was not needed.
  */
-export function act(due: Due, hands: Hands): Promise<EffectResult> {
-  switch (due.verb) {
+export function executeEffect(action: Action, ctx: EffectContext): Promise<EffectResult> {
+  switch (action.verb) {
     case 'create':
-      return create(due, hands);
+      return createObject(action, ctx);
     case 'apply':
-      return apply(due, hands).then(toDone);
+      return applyObject(action, ctx).then(toDone);
     case 'generate':
-      return generate(due, hands);
+      return createGeneratedSecret(action, ctx);
     case 'reclaim':
-      return reclaim(due, hands).then(toDone);
+      return relabelObject(action, ctx).then(toDone);
     case 'rotate':
-      return rotate(due, hands);
+      return rotateSecret(action, ctx);
     case 'delete':
-      return remove(due, hands);
+      return deleteObject(action, ctx);
     case 'patch':
-      return patch(due, hands).then(toDone);
+      return patchObject(action, ctx).then(toDone);
   }
 }
 
 const toDone = (): EffectResult => 'done';
 
-async function patch(due: Extract<Due, { verb: 'patch' }>, { client, remember, signal }: Hands): Promise<void> {
-  remember(due.type, await client.mergePatch(due.type, due.ref, due.patch, { signal }));
+async function patchObject(
+  action: Extract<Action, { verb: 'patch' }>,
+  { client, updateCache, signal }: EffectContext,
+): Promise<void> {
+  updateCache(action.type, await client.mergePatch(action.type, action.ref, action.patch, { signal }));
 }

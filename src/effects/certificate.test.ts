@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { TerminalError } from '../kube/errors.ts';
-import type { CertificateRequest, KeyType } from '../machines/engine/certificates.ts';
-import { seeded } from '../sandbox/test-world.ts';
-import { issueCertificate, signingKey, type Authority } from './certificate.ts';
+import type { CertificateRequest, PrivateKeyType } from '../machines/engine/certificates.ts';
+import { seededRandom } from '../sandbox/test-world.ts';
+import { issueCertificate, generatePrivateKeyPem, type CertificateAuthority } from './certificate.ts';
 
-const random = seeded();
+const random = seededRandom();
 const validity = { notBefore: Date.UTC(2020, 0, 1), notAfter: Date.UTC(2060, 0, 1) };
 const leafRequest = { usage: 'server', subject: { commonName: 'db' }, dnsNames: ['db.ns.svc'], ...validity } as const;
 
@@ -20,27 +20,27 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 const openssl = (...args: string[]) => execFileSync('openssl', args, { cwd: folder, encoding: 'utf8', stdio: 'pipe' });
 
-async function builtInCA(source = random): Promise<Authority> {
-  const key = signingKey(source);
+async function builtInCA(source = random): Promise<CertificateAuthority> {
+  const key = generatePrivateKeyPem(source);
   return {
     key,
     certificate: await issueCertificate(key, { usage: 'ca', subject: { commonName: 'ca' }, ...validity }, source),
   };
 }
 
-function userCA(...keyOptions: string[]): Authority {
+function userCA(...keyOptions: string[]): CertificateAuthority {
   const request = ['req', '-x509', '-nodes', '-utf8', '-keyout', 'user.key', '-out', 'user.crt'];
   openssl(...request, '-subj', '/C=DE/O=Größe/CN=a cloud', '-addext', 'keyUsage=critical,keyCertSign', ...keyOptions);
-  const read = (file: string): string => readFileSync(join(folder, file), 'utf8');
-  return { certificate: read('user.crt'), key: read('user.key') };
+  const readPem = (file: string): string => readFileSync(join(folder, file), 'utf8');
+  return { certificate: readPem('user.crt'), key: readPem('user.key') };
 }
 
-function issue(ca: Authority, request: Partial<CertificateRequest> = {}): Promise<string> {
-  return issueCertificate(signingKey(random), { ...leafRequest, ...request }, random, ca);
+function issue(ca: CertificateAuthority, request: Partial<CertificateRequest> = {}): Promise<string> {
+  return issueCertificate(generatePrivateKeyPem(random), { ...leafRequest, ...request }, random, ca);
 }
 
 /** Throws if OpenSSL rejects the certificate in strict mode. */
-function verify(certificate: string, ca: Authority, ...options: string[]): void {
+function verify(certificate: string, ca: CertificateAuthority, ...options: string[]): void {
   writeFileSync(join(folder, 'ca.crt'), ca.certificate);
   writeFileSync(join(folder, 'tls.crt'), certificate);
   openssl('verify', '-x509_strict', '-CAfile', 'ca.crt', ...options, 'tls.crt');
@@ -49,10 +49,10 @@ function verify(certificate: string, ca: Authority, ...options: string[]): void 
 describe('issueCertificate', () => {
   it('writes the requested subject, names and validity period', async () => {
     const subject = { commonName: '#db', organizations: ['"A"', 'Größe'], countries: ['DE'] };
-    const read = new X509Certificate(await issue(await builtInCA(), { subject }));
-    expect(read.toLegacyObject().subject).toEqual({ C: 'DE', O: ['"A"', 'Größe'], CN: '#db' });
-    expect(read).toMatchObject({ ca: false, issuer: 'CN=ca', subjectAltName: 'DNS:db.ns.svc' });
-    expect([read.validFromDate, read.validToDate].map(Number)).toEqual([validity.notBefore, validity.notAfter]);
+    const parsed = new X509Certificate(await issue(await builtInCA(), { subject }));
+    expect(parsed.toLegacyObject().subject).toEqual({ C: 'DE', O: ['"A"', 'Größe'], CN: '#db' });
+    expect(parsed).toMatchObject({ ca: false, issuer: 'CN=ca', subjectAltName: 'DNS:db.ns.svc' });
+    expect([parsed.validFromDate, parsed.validToDate].map(Number)).toEqual([validity.notBefore, validity.notAfter]);
   });
 
   it('allows client authentication only for peer certificates', async () => {
@@ -68,13 +68,13 @@ describe('issueCertificate', () => {
     ['ECDSA-P256', { namedCurve: 'prime256v1' }],
     ['ECDSA-P384', { namedCurve: 'secp384r1' }],
     ['RSA-2048', { modulusLength: 2048 }],
-  ] as [KeyType, object][])('issues a certificate for a key of type %s', async (type, details) => {
-    const [ca, key] = [await builtInCA(), signingKey(random, type)];
+  ] as [PrivateKeyType, object][])('issues a certificate for a key of type %s', async (type, details) => {
+    const [ca, key] = [await builtInCA(), generatePrivateKeyPem(random, type)];
     const certificate = await issueCertificate(key, leafRequest, random, ca);
     verify(certificate, ca, '-purpose', 'sslserver');
-    const read = new X509Certificate(certificate);
-    expect(read.publicKey.asymmetricKeyDetails).toMatchObject(details);
-    expect(read.checkPrivateKey(createPrivateKey(key))).toBe(true);
+    const parsed = new X509Certificate(certificate);
+    expect(parsed.publicKey.asymmetricKeyDetails).toMatchObject(details);
+    expect(parsed.checkPrivateKey(createPrivateKey(key))).toBe(true);
   });
 
   it.each([
@@ -91,14 +91,14 @@ describe('issueCertificate', () => {
 
   it('rejects an issuer that cannot sign', async () => {
     const ca = await builtInCA();
-    await expect(issue({ ...ca, key: signingKey(random) })).rejects.toThrow(TerminalError);
+    await expect(issue({ ...ca, key: generatePrivateKeyPem(random) })).rejects.toThrow(TerminalError);
     await expect(issue({ ...ca, certificate: await issue(ca) })).rejects.toThrow('CA:TRUE');
     await expect(issue(userCA('-newkey', 'ed448'))).rejects.toThrow('ed448');
   });
 
   it('returns the same certificate for the same seed, without yielding to the event loop', async () => {
-    const first = await builtInCA(seeded(7));
-    const nextTurn = new Promise((resolve) => setImmediate(resolve));
-    expect(await Promise.race([builtInCA(seeded(7)), nextTurn])).toEqual(first);
+    const first = await builtInCA(seededRandom(7));
+    const nextEventLoopTurn = new Promise((resolve) => setImmediate(resolve));
+    expect(await Promise.race([builtInCA(seededRandom(7)), nextEventLoopTurn])).toEqual(first);
   });
 });

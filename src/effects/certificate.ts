@@ -10,10 +10,10 @@ import {
 } from 'node:crypto';
 import { TerminalError } from '../kube/errors.ts';
 import type { Random } from '../kube/ports.ts';
-import type { CertificateRequest, KeyType, Subject } from '../machines/engine/certificates.ts';
+import type { CertificateRequest, PrivateKeyType, CertificateSubject } from '../machines/engine/certificates.ts';
 
 type X509 = typeof import('./x509.ts');
-type Create = Parameters<X509['X509CertificateGenerator']['create']>;
+type CreateParameters = Parameters<X509['X509CertificateGenerator']['create']>;
 
 let library: Promise<X509> | undefined;
 
@@ -26,11 +26,11 @@ export function loadX509(): Promise<X509> {
 }
 
 /** Generates a private key in PEM (PKCS #8). RSA keys use the system's random source, all others use `random`. */
-export function signingKey(random: Random, type: KeyType = 'Ed25519'): string {
-  return privateKey(random, type).export({ type: 'pkcs8', format: 'pem' }).toString();
+export function generatePrivateKeyPem(random: Random, type: PrivateKeyType = 'Ed25519'): string {
+  return generatePrivateKey(random, type).export({ type: 'pkcs8', format: 'pem' }).toString();
 }
 
-function privateKey(random: Random, type: KeyType): KeyObject {
+function generatePrivateKey(random: Random, type: PrivateKeyType): KeyObject {
   if (type === 'Ed25519') {
     // Node imports a bare Ed25519 seed only in this PKCS #8 envelope (RFC 8410, section 10.3).
     const key = Buffer.concat([Buffer.from('302e020100300506032b657004220420', 'hex'), random.bytes(32)]);
@@ -54,7 +54,7 @@ function privateKey(random: Random, type: KeyType): KeyObject {
 }
 
 /** A CA certificate and its private key, in PEM. */
-export interface Authority {
+export interface CertificateAuthority {
   readonly certificate: string;
   readonly key: string;
 }
@@ -67,10 +67,10 @@ export async function issueCertificate(
   key: string,
   request: CertificateRequest,
   random: Random,
-  issuer?: Authority,
+  issuer?: CertificateAuthority,
 ): Promise<string> {
   const x509 = await loadX509();
-  const signerKey = issuer === undefined ? createPrivateKey(key) : checkedKeyOf(issuer);
+  const signerKey = issuer === undefined ? createPrivateKey(key) : validateIssuerKey(issuer);
   const ca = issuer && new x509.X509Certificate(issuer.certificate);
   const publicKey = createPublicKey(key);
   const spki = publicKey.export({ type: 'spki', format: 'der' });
@@ -97,11 +97,14 @@ export async function issueCertificate(
       ...(dnsNames.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(dnsNames)]),
     ],
   };
-  const certificate = await x509.X509CertificateGenerator.create(parameters as unknown as Create[0], provider);
+  const certificate = await x509.X509CertificateGenerator.create(
+    parameters as unknown as CreateParameters[0],
+    provider,
+  );
   return `${certificate.toString('pem')}\n`;
 }
 
-function checkedKeyOf({ certificate, key }: Authority): KeyObject {
+function validateIssuerKey({ certificate, key }: CertificateAuthority): KeyObject {
   const [ca, caKey] = [new X509Certificate(certificate), createPrivateKey(key)];
   if (!ca.ca)
     throw new TerminalError(
@@ -114,7 +117,7 @@ function checkedKeyOf({ certificate, key }: Authority): KeyObject {
   return caKey;
 }
 
-function distinguishedName(x509: X509, subject: Subject) {
+function distinguishedName(x509: X509, subject: CertificateSubject) {
   const attributes = {
     C: subject.countries,
     ST: subject.provinces,
@@ -162,7 +165,7 @@ function synchronousSigner(key: KeyObject) {
   const algorithm = algorithmOf(key);
   const signData = (_algorithm: unknown, _key: unknown, data: ArrayBuffer): Promise<Buffer> =>
     Promise.resolve(sign(algorithm.hash ?? null, Buffer.from(data), { key, dsaEncoding: 'ieee-p1363' }));
-  return { algorithm, provider: { subtle: { sign: signData } } as unknown as Create[1] };
+  return { algorithm, provider: { subtle: { sign: signData } } as unknown as CreateParameters[1] };
 }
 
 function algorithmOf({ asymmetricKeyType: type, asymmetricKeyDetails }: KeyObject): { name: string; hash?: string } {

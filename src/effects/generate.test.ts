@@ -1,65 +1,71 @@
 import { describe, expect, it } from 'vitest';
-import { ours, ref, testHands } from '../../test/support/hands.ts';
+import { ownedObject, defaultNamespaceRef, createTestEffectContext } from '../../test/support/hands.ts';
 import { Builtin } from '../kube/object.ts';
-import { secret } from '../sandbox/test-world.ts';
-import { generate } from './generate.ts';
+import { buildSecret } from '../sandbox/test-world.ts';
+import { createGeneratedSecret } from './generate.ts';
 
 const keys = { password: { make: 'password', length: 32 } } as const;
-const due = (again = false) =>
-  ({ verb: 'generate', type: Builtin.Secret, object: ours(Builtin.Secret, 'p'), keys, again }) as const;
+const generateAction = (again = false) =>
+  ({
+    verb: 'generate',
+    type: Builtin.Secret,
+    object: ownedObject(Builtin.Secret, 'p'),
+    keys,
+    isRecreation: again,
+  }) as const;
 
 describe('generate', () => {
   it('makes a Secret with random data by one POST', async () => {
-    const hands = testHands();
-    await generate(due(), hands);
-    const made = hands.api.get(Builtin.Secret, ref('p'));
-    expect(Buffer.from((made['data'] as { password: string }).password, 'base64').toString()).toMatch(
+    const ctx = createTestEffectContext();
+    await createGeneratedSecret(generateAction(), ctx);
+    const created = ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'));
+    expect(Buffer.from((created['data'] as { password: string }).password, 'base64').toString()).toMatch(
       /^[A-Za-z0-9]{32}$/,
     );
-    expect(hands.calls).toEqual(['create Secret']);
+    expect(ctx.calls).toEqual(['create Secret']);
   });
 
   it('never replaces what is there, however often it is asked', async () => {
-    const hands = testHands();
-    await generate(due(), hands);
-    const before = hands.api.get(Builtin.Secret, ref('p'))['data'];
-    await generate(due(), hands);
-    await generate(due(true), hands);
-    expect(hands.api.get(Builtin.Secret, ref('p'))['data']).toEqual(before);
+    const ctx = createTestEffectContext();
+    await createGeneratedSecret(generateAction(), ctx);
+    const before = ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'))['data'];
+    await createGeneratedSecret(generateAction(), ctx);
+    await createGeneratedSecret(generateAction(true), ctx);
+    expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'))['data']).toEqual(before);
   });
 
   it('gives one of its own its labels back, and keeps its data in every later apply', async () => {
-    const hands = testHands();
-    await generate(due(), hands);
-    const before = hands.api.get(Builtin.Secret, ref('p'))['data'];
-    await hands.admin.mergePatch(Builtin.Secret, ref('p'), { metadata: { labels: null } });
-    await generate(due(true), hands);
-    const after = hands.api.get(Builtin.Secret, ref('p'));
-    expect(after.metadata.labels).toEqual(ours(Builtin.Secret, 'p').metadata.labels);
+    const ctx = createTestEffectContext();
+    await createGeneratedSecret(generateAction(), ctx);
+    const before = ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'))['data'];
+    await ctx.admin.mergePatch(Builtin.Secret, defaultNamespaceRef('p'), { metadata: { labels: null } });
+    await createGeneratedSecret(generateAction(true), ctx);
+    const after = ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'));
+    expect(after.metadata.labels).toEqual(ownedObject(Builtin.Secret, 'p').metadata.labels);
     expect(after['data']).toEqual(before);
-    await hands.client.apply(Builtin.Secret, ours(Builtin.Secret, 'p'));
-    expect(hands.api.get(Builtin.Secret, ref('p'))['data']).toEqual(before);
+    await ctx.client.apply(Builtin.Secret, ownedObject(Builtin.Secret, 'p'));
+    expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'))['data']).toEqual(before);
   });
 
   it.each([false, true])('leaves a stranger alone (made before: %s)', async (again) => {
-    const hands = testHands();
-    await hands.admin.create(Builtin.Secret, secret('p', { theirs: 'eA==' }));
-    await expect(generate(due(again), hands)).rejects.toMatchObject({ name: 'TerminalError' });
-    expect(hands.api.get(Builtin.Secret, ref('p'))['data']).toEqual({ theirs: 'eA==' });
+    const ctx = createTestEffectContext();
+    await ctx.admin.create(Builtin.Secret, buildSecret('p', { theirs: 'eA==' }));
+    await expect(createGeneratedSecret(generateAction(again), ctx)).rejects.toMatchObject({ name: 'TerminalError' });
+    expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('p'))['data']).toEqual({ theirs: 'eA==' });
   });
 
   it('asks the API itself before it makes anew what was there once', async () => {
-    const hands = testHands();
-    await generate(due(true), hands);
-    expect(hands.calls).toEqual(['get Secret', 'create Secret']);
-    expect(hands.api.find(Builtin.Secret, ref('p'))).toBeDefined();
+    const ctx = createTestEffectContext();
+    await createGeneratedSecret(generateAction(true), ctx);
+    expect(ctx.calls).toEqual(['get Secret', 'create Secret']);
+    expect(ctx.api.find(Builtin.Secret, defaultNamespaceRef('p'))).toBeDefined();
   });
 
   it('waits for one that is being deleted', async () => {
-    const hands = testHands();
-    const { metadata, ...rest } = ours(Builtin.Secret, 'p');
-    await hands.admin.create(Builtin.Secret, { ...rest, metadata: { ...metadata, finalizers: ['x/y'] } });
-    await hands.admin.delete(Builtin.Secret, ref('p'));
-    await expect(generate(due(), hands)).rejects.toMatchObject({ reason: 'AlreadyExists' });
+    const ctx = createTestEffectContext();
+    const { metadata, ...rest } = ownedObject(Builtin.Secret, 'p');
+    await ctx.admin.create(Builtin.Secret, { ...rest, metadata: { ...metadata, finalizers: ['x/y'] } });
+    await ctx.admin.delete(Builtin.Secret, defaultNamespaceRef('p'));
+    await expect(createGeneratedSecret(generateAction(), ctx)).rejects.toMatchObject({ reason: 'AlreadyExists' });
   });
 });

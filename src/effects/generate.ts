@@ -1,36 +1,39 @@
 import { ApiError, isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
-import type { Due, Generators } from '../machines/engine/child.ts';
-import { fresh, othersFor, type Others } from './material.ts';
-import type { EffectResult, Hands } from './ports.ts';
-import { takeBack } from './reclaim.ts';
+import type { Action, SecretGenerators } from '../machines/engine/child.ts';
+import { generateSecretData, listSourceSecrets, type SourceSecretData } from './material.ts';
+import type { EffectResult, EffectContext } from './ports.ts';
+import { readoptObject } from './reclaim.ts';
 
 /**
  * Creates a Secret with fresh random data. Never replaces: where the name is taken, the one that is there stays, and is
  * ours or a stranger's. Before something that was there once is made anew, the API itself is asked whether it is gone.
  */
-export async function generate(due: Extract<Due, { verb: 'generate' }>, hands: Hands): Promise<EffectResult> {
-  const { client, remember, signal } = hands;
-  if (due.again && (await takeBack(Builtin.Secret, due.object, hands))) return 'skipped';
-  const others = await othersOf(due.keys, due.object.metadata.namespace, hands);
-  const object = { ...due.object, type: 'Opaque', data: await fresh(due.keys, hands.random, others) };
+export async function createGeneratedSecret(
+  action: Extract<Action, { verb: 'generate' }>,
+  ctx: EffectContext,
+): Promise<EffectResult> {
+  const { client, updateCache, signal } = ctx;
+  if (action.isRecreation && (await readoptObject(Builtin.Secret, action.object, ctx))) return 'skipped';
+  const sources = await readSourceSecrets(action.keys, action.object.metadata.namespace, ctx);
+  const object = { ...action.object, type: 'Opaque', data: await generateSecretData(action.keys, ctx.random, sources) };
   try {
-    remember(Builtin.Secret, await client.create(Builtin.Secret, object, { signal }));
+    updateCache(Builtin.Secret, await client.create(Builtin.Secret, object, { signal }));
     return 'done';
   } catch (error) {
-    if (!isApiError(error, 'AlreadyExists', 'Conflict') || !(await takeBack(Builtin.Secret, due.object, hands)))
+    if (!isApiError(error, 'AlreadyExists', 'Conflict') || !(await readoptObject(Builtin.Secret, action.object, ctx)))
       throw error;
     return 'skipped';
   }
 }
 
 /** The Secrets by which something is made, read now and kept nowhere. */
-export async function othersOf(
-  keys: Generators,
+export async function readSourceSecrets(
+  keys: SecretGenerators,
   namespace = '',
-  { client, signal }: Pick<Hands, 'client' | 'signal'>,
-): Promise<Others> {
-  const read = othersFor(keys).map(async ({ name, resourceVersion }) => {
+  { client, signal }: Pick<EffectContext, 'client' | 'signal'>,
+): Promise<SourceSecretData> {
+  const pendingReads = listSourceSecrets(keys).map(async ({ name, resourceVersion }) => {
     const { metadata, data = {} } = await client.get<KubeObject & { data?: Record<string, string> }>(
       Builtin.Secret,
       { namespace, name },
@@ -40,5 +43,5 @@ export async function othersOf(
       throw new ApiError('Conflict', `Secret/${name} changed during reconciliation`);
     return [name, data] as const;
   });
-  return Object.fromEntries(await Promise.all(read));
+  return Object.fromEntries(await Promise.all(pendingReads));
 }

@@ -1,27 +1,29 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { seeded } from '../sandbox/test-world.ts';
-import { fresh, rotated } from './material.ts';
+import { seededRandom } from '../sandbox/test-world.ts';
+import { generateSecretData, buildSecretRotationPatch } from './material.ts';
 
-const seededRandom = seeded();
+const createRandom = seededRandom();
 
-const text = (base64: string | null | undefined): string => Buffer.from(base64 ?? '', 'base64').toString();
+const decodeBase64 = (base64: string | null | undefined): string => Buffer.from(base64 ?? '', 'base64').toString();
 const password = (length: number) => ({ password: { make: 'password', length } as const });
 const fernet = (keep: number) => ({ '0': { make: 'fernet', keep } as const });
 
 /** A merge patch on a Secret's data. */
-function patched(data: Record<string, string>, change: Record<string, string | null>): Record<string, string> {
+function applyDataPatch(data: Record<string, string>, change: Record<string, string | null>): Record<string, string> {
   const entries = Object.entries({ ...data, ...change });
   return Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== null));
 }
 
 describe('a password', () => {
   it('has the length asked for, of letters and digits only, and is never the same twice', async () => {
-    const made = await Promise.all(
-      Array.from({ length: 500 }, async () => text((await fresh(password(32), seededRandom))['password'])),
+    const generated = await Promise.all(
+      Array.from({ length: 500 }, async () =>
+        decodeBase64((await generateSecretData(password(32), createRandom))['password']),
+      ),
     );
-    for (const each of made) expect(each).toMatch(/^[A-Za-z0-9]{32}$/);
-    expect(new Set(made).size).toBe(500);
+    for (const value of generated) expect(value).toMatch(/^[A-Za-z0-9]{32}$/);
+    expect(new Set(generated).size).toBe(500);
   });
 
   it('has at least 128 bits with 32 characters', () => {
@@ -31,44 +33,49 @@ describe('a password', () => {
   it('takes each of the 62 characters equally often, and throws away the bytes that would favour some', async () => {
     // Every byte once: 248 of them give each character four times, the other eight nothing.
     const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
-    const [made] = Object.values(await fresh(password(248), { fraction: () => 0, bytes: () => bytes }));
+    const [generated] = Object.values(
+      await generateSecretData(password(248), { fraction: () => 0, bytes: () => bytes }),
+    );
     const counts = new Map<string, number>();
-    for (const character of text(made)) counts.set(character, (counts.get(character) ?? 0) + 1);
+    for (const character of decodeBase64(generated)) counts.set(character, (counts.get(character) ?? 0) + 1);
     expect([counts.size, ...new Set(counts.values())]).toEqual([62, 4]);
   });
 
   it('asks for more where too many bytes were thrown away', async () => {
-    let asked = 0;
-    const random = { fraction: () => 0, bytes: (count: number) => new Uint8Array(count).fill(asked++ === 0 ? 255 : 1) };
-    expect(text((await fresh(password(3), random))['password'])).toBe('BBB');
+    let callCount = 0;
+    const random = {
+      fraction: () => 0,
+      bytes: (count: number) => new Uint8Array(count).fill(callCount++ === 0 ? 255 : 1),
+    };
+    expect(decodeBase64((await generateSecretData(password(3), random))['password'])).toBe('BBB');
   });
 });
 
 describe('a key', () => {
   it('is as many bytes as asked for, in URL-safe base64 with padding', async () => {
     for (const bytes of [16, 31, 32, 64]) {
-      const [made] = Object.values(await fresh({ kek: { make: 'key', bytes } }, seededRandom));
-      expect(text(made)).toMatch(/^[A-Za-z0-9_-]+={0,2}$/);
-      expect(text(made).length % 4).toBe(0);
-      expect(Buffer.from(text(made), 'base64url')).toHaveLength(bytes);
+      const [generated] = Object.values(await generateSecretData({ kek: { make: 'key', bytes } }, createRandom));
+      expect(decodeBase64(generated)).toMatch(/^[A-Za-z0-9_-]+={0,2}$/);
+      expect(decodeBase64(generated).length % 4).toBe(0);
+      expect(Buffer.from(decodeBase64(generated), 'base64url')).toHaveLength(bytes);
     }
   });
 });
 
 describe('fernet keys', () => {
   it('are 32 bytes each in URL-safe base64, 0 staged and 1 primary', async () => {
-    const data = await fresh(fernet(3), seededRandom);
+    const data = await generateSecretData(fernet(3), createRandom);
     expect(Object.keys(data).sort()).toEqual(['0', '1']);
     for (const key of Object.values(data)) {
-      expect(text(key)).toMatch(/^[A-Za-z0-9_-]{43}=$/);
-      expect(Buffer.from(text(key), 'base64url')).toHaveLength(32);
+      expect(decodeBase64(key)).toMatch(/^[A-Za-z0-9_-]{43}=$/);
+      expect(Buffer.from(decodeBase64(key), 'base64url')).toHaveLength(32);
     }
     expect(data['0']).not.toBe(data['1']);
   });
 
   it('rotate as keystone-manage does it: the staged one becomes primary, a new one is staged, the oldest go', async () => {
     const before = { '0': 'staged', '1': 'old', '2': 'older', '3': 'primary' };
-    const change = await rotated(fernet(4), before, seeded(1));
+    const change = await buildSecretRotationPatch(fernet(4), before, seededRandom(1));
     expect(change).toEqual({ '0': expect.any(String), '4': 'staged', '1': null });
     expect(change['0']).not.toBe('staged');
   });
@@ -80,11 +87,11 @@ describe('fernet keys', () => {
         fc.integer({ min: 1, max: 20 }),
         fc.nat(),
         async (keep, rounds, seed) => {
-          const random = seeded(seed);
-          let data = await fresh(fernet(keep), random);
+          const random = seededRandom(seed);
+          let data = await generateSecretData(fernet(keep), random);
           for (let round = 1; round <= rounds; round++) {
             const before = data;
-            data = patched(data, await rotated(fernet(keep), data, random));
+            data = applyDataPatch(data, await buildSecretRotationPatch(fernet(keep), data, random));
             const numbers = Object.keys(data)
               .map(Number)
               .sort((a, b) => a - b);
@@ -103,7 +110,7 @@ describe('fernet keys', () => {
 
   it('shrink when fewer are to be kept, and leave alone what is no key', async () => {
     const before = { '0': 's', '1': 'a', '2': 'b', '10': 'c', README: 'x' };
-    expect(await rotated(fernet(3), before, seeded(1))).toEqual({
+    expect(await buildSecretRotationPatch(fernet(3), before, seededRandom(1))).toEqual({
       '0': expect.any(String),
       '11': 's',
       '1': null,
@@ -112,14 +119,14 @@ describe('fernet keys', () => {
   });
 
   it('get a new staged key, but no new primary key, if the staged key is missing', async () => {
-    expect(Object.keys(await rotated(fernet(3), { '1': 'a' }, seeded(1)))).toEqual(['0']);
+    expect(Object.keys(await buildSecretRotationPatch(fernet(3), { '1': 'a' }, seededRandom(1)))).toEqual(['0']);
   });
 });
 
 describe('rotated', () => {
   it.each([password(32), { key: { make: 'key', bytes: 32 } as const }])('makes another of %j', async (keys) => {
-    const data = await fresh(keys, seededRandom);
-    const next = await rotated(keys, data, seededRandom);
+    const data = await generateSecretData(keys, createRandom);
+    const next = await buildSecretRotationPatch(keys, data, createRandom);
     expect(Object.keys(next)).toEqual(Object.keys(data));
     expect(Object.values(next)).not.toEqual(Object.values(data));
   });

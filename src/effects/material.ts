@@ -1,31 +1,35 @@
 import type { Random } from '../kube/ports.ts';
-import type { Generator, Generators, Source } from '../machines/engine/child.ts';
-import { issueCertificate, signingKey } from './certificate.ts';
+import type { SecretGenerator, SecretGenerators, SecretVersionRef } from '../machines/engine/child.ts';
+import { issueCertificate, generatePrivateKeyPem } from './certificate.ts';
 
-const fernetBytes = 32;
+const fernetKeyBytes = 32;
 
-const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
+const passwordAlphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
 /** Other Secrets that something is made by: name → `data`. */
-export type Others = Readonly<Record<string, Readonly<Record<string, string>>>>;
+export type SourceSecretData = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 /** Which they are. */
-export function othersFor(keys: Generators): readonly Source[] {
+export function listSourceSecrets(keys: SecretGenerators): readonly SecretVersionRef[] {
   const sources = Object.values(keys).map((generator) =>
-    generator.make === 'copy' ? generator.of : generator.make === 'certificate' ? generator.by : undefined,
+    generator.make === 'copy' ? generator.privateKey : generator.make === 'certificate' ? generator.issuer : undefined,
   );
   return [...new Set(sources)].filter((source) => source !== undefined);
 }
 
 /** Fresh values for every key, base64 as a Secret's `data` has them. */
-export async function fresh(keys: Generators, random: Random, others: Others = {}): Promise<Record<string, string>> {
+export async function generateSecretData(
+  keys: SecretGenerators,
+  random: Random,
+  sourceData: SourceSecretData = {},
+): Promise<Record<string, string>> {
   const data: Record<string, string> = {};
   for (const [name, generator] of Object.entries(keys)) {
     if (generator.make === 'fernet') {
       // As `keystone-manage fernet_setup` leaves it: 0 is staged, 1 is the primary.
-      data['0'] = base64(key(fernetBytes, random));
-      data['1'] = base64(key(fernetBytes, random));
-    } else data[name] = base64(await one(generator, data, random, others));
+      data['0'] = encodeBase64(generateKey(fernetKeyBytes, random));
+      data['1'] = encodeBase64(generateKey(fernetKeyBytes, random));
+    } else data[name] = encodeBase64(await generateValue(generator, data, random, sourceData));
   }
   return data;
 }
@@ -34,75 +38,76 @@ export async function fresh(keys: Generators, random: Random, others: Others = {
  * The data after one rotation. A password or a key is another one; of fernet keys the staged one becomes the primary, a new one
  * is staged, and the oldest go, as `keystone-manage fernet_rotate` does it. Null takes a key away.
  */
-export async function rotated(
-  keys: Generators,
+export async function buildSecretRotationPatch(
+  keys: SecretGenerators,
   data: Readonly<Record<string, string>>,
   random: Random,
-  others: Others = {},
+  sourceData: SourceSecretData = {},
 ): Promise<Record<string, string | null>> {
-  const next: Record<string, string | null> = {};
+  const patch: Record<string, string | null> = {};
   for (const [name, generator] of Object.entries(keys)) {
     if (generator.make === 'fernet') {
       const numbers = Object.keys(data)
         .filter((key) => /^[0-9]+$/.test(key))
         .map(Number);
       const primary = Math.max(0, ...numbers) + 1;
-      if (data['0'] !== undefined) next[String(primary)] = data['0'];
-      next['0'] = base64(key(fernetBytes, random));
-      const old = numbers.filter((number) => number > 0).sort((a, b) => a - b);
-      for (const number of old.slice(0, Math.max(0, old.length + 2 - generator.keep))) next[String(number)] = null;
-    } else next[name] = base64(await one(generator, next, random, others));
+      if (data['0'] !== undefined) patch[String(primary)] = data['0'];
+      patch['0'] = encodeBase64(generateKey(fernetKeyBytes, random));
+      const existingKeys = numbers.filter((number) => number > 0).sort((a, b) => a - b);
+      for (const number of existingKeys.slice(0, Math.max(0, existingKeys.length + 2 - generator.keep)))
+        patch[String(number)] = null;
+    } else patch[name] = encodeBase64(await generateValue(generator, patch, random, sourceData));
   }
-  return next;
+  return patch;
 }
 
 /** `made`: what was made before it, in the order of the keys. */
-function one(
-  generator: Exclude<Generator, { make: 'fernet' }>,
-  made: Readonly<Record<string, string | null>>,
+function generateValue(
+  generator: Exclude<SecretGenerator, { make: 'fernet' }>,
+  generated: Readonly<Record<string, string | null>>,
   random: Random,
-  others: Others,
+  sourceData: SourceSecretData,
 ): string | Promise<string> {
   switch (generator.make) {
     case 'password':
-      return password(generator.length, random);
+      return generatePassword(generator.length, random);
     case 'key':
-      return key(generator.bytes, random);
+      return generateKey(generator.bytes, random);
     case 'signing key':
-      return signingKey(random, generator.type);
+      return generatePrivateKeyPem(random, generator.type);
     case 'text':
       return generator.text;
     case 'copy':
-      return textOf(others[generator.of.name]?.[generator.key]);
+      return decodeBase64(sourceData[generator.privateKey.name]?.[generator.key]);
     case 'certificate': {
-      const { of, request, by } = generator;
-      const signer = by === undefined ? undefined : (others[by.name] ?? {});
-      const authority = signer && { certificate: textOf(signer['tls.crt']), key: textOf(signer['tls.key']) };
-      return issueCertificate(textOf(made[of]), request, random, authority);
+      const { privateKey, request, issuer: by } = generator;
+      const signer = by === undefined ? undefined : (sourceData[by.name] ?? {});
+      const issuer = signer && { certificate: decodeBase64(signer['tls.crt']), key: decodeBase64(signer['tls.key']) };
+      return issueCertificate(decodeBase64(generated[privateKey]), request, random, issuer);
     }
   }
 }
 
 /** Each character uniform over 62: bytes that would favour some are thrown away. */
-function password(length: number, random: Random): string {
+function generatePassword(length: number, random: Random): string {
   let text = '';
   while (text.length < length) {
     for (const byte of random.bytes(length)) {
-      if (byte < 248 && text.length < length) text += alphabet[byte % 62];
+      if (byte < 248 && text.length < length) text += passwordAlphabet[byte % 62];
     }
   }
   return text;
 }
 
 /** Random bytes in URL-safe base64 with padding. */
-function key(bytes: number, random: Random): string {
+function generateKey(bytes: number, random: Random): string {
   return Buffer.from(random.bytes(bytes)).toString('base64').replaceAll('+', '-').replaceAll('/', '_');
 }
 
-function textOf(base64: string | null | undefined): string {
-  return Buffer.from(base64 ?? '', 'base64').toString();
+function decodeBase64(encoded: string | null | undefined): string {
+  return Buffer.from(encoded ?? '', 'base64').toString();
 }
 
-function base64(text: string): string {
+function encodeBase64(text: string): string {
   return Buffer.from(text).toString('base64');
 }

@@ -1,111 +1,126 @@
 import { describe, expect, it } from 'vitest';
-import { ours, ref, testHands } from '../../test/support/hands.ts';
+import { ownedObject, defaultNamespaceRef, createTestEffectContext } from '../../test/support/hands.ts';
 import { Builtin } from '../kube/object.ts';
-import { secret } from '../sandbox/test-world.ts';
-import { act } from './act.ts';
-import { hold, release } from './finalizer.ts';
-import { keepLedger } from './ledger.ts';
-import { remove } from './remove.ts';
+import { buildSecret } from '../sandbox/test-world.ts';
+import { executeEffect } from './act.ts';
+import { addFinalizer, removeFinalizer } from './finalizer.ts';
+import { writeCheckpointToSecret } from './ledger.ts';
+import { deleteObject } from './remove.ts';
 
-const due = (uid: string) =>
-  ({ verb: 'delete', type: Builtin.Secret, ref: ref('a'), uid, propagation: 'Foreground', why: 'test' }) as const;
+const deleteAction = (uid: string) =>
+  ({
+    verb: 'delete',
+    type: Builtin.Secret,
+    ref: defaultNamespaceRef('a'),
+    uid,
+    propagation: 'Foreground',
+    why: 'test',
+  }) as const;
 
 describe('remove', () => {
   it('deletes the object with this uid', async () => {
-    const hands = testHands();
-    const { metadata } = await hands.admin.create(Builtin.Secret, secret('a'));
-    await remove({ ...due(metadata.uid ?? ''), propagation: 'Background' }, hands);
-    expect(hands.api.find(Builtin.Secret, ref('a'))).toBeUndefined();
+    const ctx = createTestEffectContext();
+    const { metadata } = await ctx.admin.create(Builtin.Secret, buildSecret('a'));
+    await deleteObject({ ...deleteAction(metadata.uid ?? ''), propagation: 'Background' }, ctx);
+    expect(ctx.api.find(Builtin.Secret, defaultNamespaceRef('a'))).toBeUndefined();
   });
 
   it('leaves another of that name alone', async () => {
-    const hands = testHands();
-    await hands.admin.create(Builtin.Secret, secret('a'));
-    await expect(remove(due('older'), hands)).rejects.toMatchObject({ reason: 'Conflict' });
-    expect(hands.api.find(Builtin.Secret, ref('a'))).toBeDefined();
+    const ctx = createTestEffectContext();
+    await ctx.admin.create(Builtin.Secret, buildSecret('a'));
+    await expect(deleteObject(deleteAction('older'), ctx)).rejects.toMatchObject({ reason: 'Conflict' });
+    expect(ctx.api.find(Builtin.Secret, defaultNamespaceRef('a'))).toBeDefined();
   });
 
   it('leaves one alone that has changed since it was seen, where that counts', async () => {
-    const hands = testHands();
-    const { metadata } = await hands.admin.create(Builtin.Secret, secret('a'));
-    await hands.admin.mergePatch(Builtin.Secret, ref('a'), { metadata: { labels: { x: 'y' } } });
-    const seen = { ...due(metadata.uid ?? ''), resourceVersion: metadata.resourceVersion };
-    await expect(remove(seen, hands)).rejects.toMatchObject({ reason: 'Conflict' });
-    expect(hands.api.find(Builtin.Secret, ref('a'))).toBeDefined();
+    const ctx = createTestEffectContext();
+    const { metadata } = await ctx.admin.create(Builtin.Secret, buildSecret('a'));
+    await ctx.admin.mergePatch(Builtin.Secret, defaultNamespaceRef('a'), { metadata: { labels: { x: 'y' } } });
+    const stale = { ...deleteAction(metadata.uid ?? ''), resourceVersion: metadata.resourceVersion };
+    await expect(deleteObject(stale, ctx)).rejects.toMatchObject({ reason: 'Conflict' });
+    expect(ctx.api.find(Builtin.Secret, defaultNamespaceRef('a'))).toBeDefined();
   });
 
   it('is content where it is gone already', async () => {
-    await expect(remove(due('any'), testHands())).resolves.toBe('skipped');
+    await expect(deleteObject(deleteAction('any'), createTestEffectContext())).resolves.toBe('skipped');
   });
 
   it('waits for dependents where that is asked for', async () => {
-    const hands = testHands();
-    const { metadata } = await hands.admin.create(Builtin.Secret, secret('a'));
-    await remove(due(metadata.uid ?? ''), hands);
-    expect(hands.api.find(Builtin.Secret, ref('a'))?.metadata.finalizers).toEqual(['foregroundDeletion']);
+    const ctx = createTestEffectContext();
+    const { metadata } = await ctx.admin.create(Builtin.Secret, buildSecret('a'));
+    await deleteObject(deleteAction(metadata.uid ?? ''), ctx);
+    expect(ctx.api.find(Builtin.Secret, defaultNamespaceRef('a'))?.metadata.finalizers).toEqual(['foregroundDeletion']);
   });
 });
 
 describe('act', () => {
   it('patches what is there and nothing of another uid', async () => {
-    const hands = testHands();
-    const { metadata } = await hands.admin.create(Builtin.Secret, secret('a'));
+    const ctx = createTestEffectContext();
+    const { metadata } = await ctx.admin.create(Builtin.Secret, buildSecret('a'));
     const patch = (uid: string | undefined) =>
-      act(
+      executeEffect(
         {
           verb: 'patch',
           type: Builtin.Secret,
-          ref: ref('a'),
+          ref: defaultNamespaceRef('a'),
           patch: { metadata: { uid, labels: { x: 'y' } } },
           why: '',
         },
-        hands,
+        ctx,
       );
     await expect(patch('older')).rejects.toMatchObject({ name: 'ApiError' });
-    expect(hands.api.get(Builtin.Secret, ref('a')).metadata.labels).toBeUndefined();
+    expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('a')).metadata.labels).toBeUndefined();
     await patch(metadata.uid);
-    expect(hands.api.get(Builtin.Secret, ref('a')).metadata.labels).toEqual({ x: 'y' });
+    expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('a')).metadata.labels).toEqual({ x: 'y' });
   });
 });
 
 describe('the finalizer', () => {
   it('is put beside those of others, and taken away without them', async () => {
-    const hands = testHands();
-    const { metadata, ...rest } = secret('a');
-    const made = await hands.admin.create(Builtin.Secret, { ...rest, metadata: { ...metadata, finalizers: ['x/y'] } });
-    await hold(Builtin.Secret, made, 'here', hands);
-    const held = hands.api.get(Builtin.Secret, ref('a'));
-    expect(held.metadata.finalizers).toEqual(['x/y', 'openstack.k8s.io/cleanup']);
-    hands.calls.length = 0;
-    await hold(Builtin.Secret, held, 'here', hands);
-    expect(hands.calls).toEqual([]);
-    await release(Builtin.Secret, held, hands);
-    expect(hands.api.get(Builtin.Secret, ref('a')).metadata.finalizers).toEqual(['x/y']);
+    const ctx = createTestEffectContext();
+    const { metadata, ...rest } = buildSecret('a');
+    const created = await ctx.admin.create(Builtin.Secret, { ...rest, metadata: { ...metadata, finalizers: ['x/y'] } });
+    await addFinalizer(Builtin.Secret, created, 'here', ctx);
+    const withFinalizer = ctx.api.get(Builtin.Secret, defaultNamespaceRef('a'));
+    expect(withFinalizer.metadata.finalizers).toEqual(['x/y', 'openstack.k8s.io/cleanup']);
+    ctx.calls.length = 0;
+    await addFinalizer(Builtin.Secret, withFinalizer, 'here', ctx);
+    expect(ctx.calls).toEqual([]);
+    await removeFinalizer(Builtin.Secret, withFinalizer, ctx);
+    expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('a')).metadata.finalizers).toEqual(['x/y']);
   });
 
   it('is a Conflict where the object has changed, so that nobody else’s finalizer is lost', async () => {
-    const hands = testHands();
-    const seen = await hands.admin.create(Builtin.Secret, secret('a'));
-    await hands.admin.mergePatch(Builtin.Secret, ref('a'), { metadata: { finalizers: ['x/y'] } });
-    await expect(hold(Builtin.Secret, seen, 'here', hands)).rejects.toMatchObject({ reason: 'Conflict' });
-    expect(hands.api.get(Builtin.Secret, ref('a')).metadata.finalizers).toEqual(['x/y']);
+    const ctx = createTestEffectContext();
+    const stale = await ctx.admin.create(Builtin.Secret, buildSecret('a'));
+    await ctx.admin.mergePatch(Builtin.Secret, defaultNamespaceRef('a'), { metadata: { finalizers: ['x/y'] } });
+    await expect(addFinalizer(Builtin.Secret, stale, 'here', ctx)).rejects.toMatchObject({ reason: 'Conflict' });
+    expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('a')).metadata.finalizers).toEqual(['x/y']);
   });
 
   it('is not put on what is being deleted', async () => {
-    const hands = testHands();
-    const made = await hands.admin.create(Builtin.Secret, secret('a'));
-    await hold(Builtin.Secret, { ...made, metadata: { ...made.metadata, deletionTimestamp: 'x' } }, 'here', hands);
-    expect(hands.calls).toEqual([]);
+    const ctx = createTestEffectContext();
+    const created = await ctx.admin.create(Builtin.Secret, buildSecret('a'));
+    await addFinalizer(
+      Builtin.Secret,
+      { ...created, metadata: { ...created.metadata, deletionTimestamp: 'x' } },
+      'here',
+      ctx,
+    );
+    expect(ctx.calls).toEqual([]);
   });
 });
 
 describe('the ledger', () => {
   it('is kept in an annotation, and touches nothing else', async () => {
-    const hands = testHands();
-    const keeper = await hands.admin.create(Builtin.Secret, ours(Builtin.Secret, 'a', { data: { k: 'eA==' } }));
-    const { metadata } = keeper;
-    await keepLedger(keeper, '{"jobs":{}}', hands);
-    const found = hands.api.get(Builtin.Secret, ref('a'));
+    const ctx = createTestEffectContext();
+    const checkpointSecret = await ctx.admin.create(
+      Builtin.Secret,
+      ownedObject(Builtin.Secret, 'a', { data: { k: 'eA==' } }),
+    );
+    const { metadata } = checkpointSecret;
+    await writeCheckpointToSecret(checkpointSecret, '{"jobs":{}}', ctx);
+    const found = ctx.api.get(Builtin.Secret, defaultNamespaceRef('a'));
     expect(found.metadata.annotations).toEqual({
       ...metadata.annotations,
       'openstack.k8s.io/checkpoint': '{"jobs":{}}',
@@ -114,16 +129,16 @@ describe('the ledger', () => {
   });
 
   it('is not made where its place is gone, nor written to another', async () => {
-    const hands = testHands();
-    const keeper = ours(Builtin.Secret, 'a');
-    await expect(keepLedger(keeper, '{}', hands)).rejects.toMatchObject({ reason: 'NotFound' });
-    const { metadata } = await hands.admin.create(Builtin.Secret, keeper);
-    const another = { ...keeper, metadata: { ...metadata, uid: 'older' } };
-    await expect(keepLedger(another, '{}', hands)).rejects.toMatchObject({ name: 'ApiError' });
+    const ctx = createTestEffectContext();
+    const checkpointSecret = ownedObject(Builtin.Secret, 'a');
+    await expect(writeCheckpointToSecret(checkpointSecret, '{}', ctx)).rejects.toMatchObject({ reason: 'NotFound' });
+    const { metadata } = await ctx.admin.create(Builtin.Secret, checkpointSecret);
+    const replaced = { ...checkpointSecret, metadata: { ...metadata, uid: 'older' } };
+    await expect(writeCheckpointToSecret(replaced, '{}', ctx)).rejects.toMatchObject({ name: 'ApiError' });
     // One that was on its way for long undoes no later one.
-    const older = { ...keeper, metadata: { ...metadata, resourceVersion: '1' } };
-    await expect(keepLedger(older, '{}', hands)).rejects.toMatchObject({ reason: 'Conflict' });
-    expect(hands.api.get(Builtin.Secret, ref('a')).metadata.annotations).not.toHaveProperty([
+    const older = { ...checkpointSecret, metadata: { ...metadata, resourceVersion: '1' } };
+    await expect(writeCheckpointToSecret(older, '{}', ctx)).rejects.toMatchObject({ reason: 'Conflict' });
+    expect(ctx.api.get(Builtin.Secret, defaultNamespaceRef('a')).metadata.annotations).not.toHaveProperty([
       'openstack.k8s.io/checkpoint',
     ]);
   });

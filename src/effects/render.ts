@@ -1,63 +1,66 @@
 import { ApiError, isApiError, TerminalError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
-import type { Files, Reads } from '../machines/engine/child.ts';
-import { digestIn } from '../machines/engine/digest.ts';
-import { fill, secretsIn, type SecretRef } from '../machines/engine/text.ts';
-import { contentDigest } from '../machines/parts/data/config.ts';
-import type { Hands } from './ports.ts';
+import type { FileTemplates, SecretValueDigests } from '../machines/engine/child.ts';
+import { namespacedDigest } from '../machines/engine/digest.ts';
+import { renderTemplate, listSecretRefs, type SecretValueRef } from '../machines/engine/text.ts';
+import { secretContentDigest } from '../machines/parts/data/config.ts';
+import type { EffectContext } from './ports.ts';
 
 /**
  * The object with its files rendered: passwords are read from their Secrets now, stand in the data, and are forgotten.
  * The annotation keeps a keyed digest of the data, by which the cache sees later whether somebody changed it.
  * A value that is another than the one it was decided with is a Conflict: what depends on it is decided anew.
  */
-export async function rendered(
-  due: { object: KubeObject; files?: Files; reads?: Reads },
-  hands: Hands,
+export async function renderObjectFiles(
+  action: { object: KubeObject; files?: FileTemplates; secretDigests?: SecretValueDigests },
+  ctx: EffectContext,
 ): Promise<KubeObject> {
-  const { object, files, reads = {} } = due;
+  const { object, files, secretDigests = {} } = action;
   if (files === undefined) return object;
-  const refs = Object.values(files).flatMap(secretsIn);
+  const refs = Object.values(files).flatMap(listSecretRefs);
   const { namespace = '' } = object.metadata;
-  const digest = digestIn(hands.digest, namespace);
-  const values = await secretValues(refs, namespace, reads, { ...hands, digest });
+  const digest = namespacedDigest(ctx.digest, namespace);
+  const values = await readSecretValues(refs, namespace, secretDigests, { ...ctx, digest });
   const data: Record<string, string> = {};
   const digests: Record<string, string> = {};
-  for (const [name, text] of Object.entries(files)) {
-    const content = fill(text, (ref) => values.get(`${ref.secret}/${ref.key}`) ?? '');
+  for (const [name, template] of Object.entries(files)) {
+    const content = renderTemplate(template, (ref) => values.get(`${ref.secret}/${ref.key}`) ?? '');
     data[name] = Buffer.from(content).toString('base64');
     digests[name] = digest(data[name]);
   }
-  const annotations = { ...object.metadata.annotations, [Annotation.content]: contentDigest({ digest }, { digests }) };
+  const annotations = {
+    ...object.metadata.annotations,
+    [Annotation.content]: secretContentDigest({ digest }, { digests }),
+  };
   return { ...object, metadata: { ...object.metadata, annotations }, data };
 }
 
-async function secretValues(
-  refs: readonly SecretRef[],
+async function readSecretValues(
+  refs: readonly SecretValueRef[],
   namespace: string,
-  reads: Reads,
-  hands: Hands,
+  reads: SecretValueDigests,
+  ctx: EffectContext,
 ): Promise<Map<string, string>> {
   const values = new Map<string, string>();
   for (const name of new Set(refs.map((ref) => ref.secret))) {
-    const secret = await readSecret(name, namespace, hands);
+    const secret = await readSecret(name, namespace, ctx);
     const data = (secret['data'] ?? {}) as Record<string, string>;
     for (const { key } of refs.filter((ref) => ref.secret === name)) {
       const value = data[key];
       if (value === undefined) throw new TerminalError(`Secret/${name} has no key '${key}'. Add the key to the Secret`);
-      const seen = reads[`${name}/${key}`];
-      if (seen !== undefined && seen !== hands.digest(value)) {
-        hands.remember(Builtin.Secret, secret);
+      const observedDigest = reads[`${name}/${key}`];
+      if (observedDigest !== undefined && observedDigest !== ctx.digest(value)) {
+        ctx.updateCache(Builtin.Secret, secret);
         throw new ApiError('Conflict', `The key '${key}' of Secret/${name} changed during reconciliation`);
       }
-      values.set(`${name}/${key}`, textOf(value, `Secret/${name}`, key));
+      values.set(`${name}/${key}`, decodeUtf8(value, `Secret/${name}`, key));
     }
   }
   return values;
 }
 
-function textOf(base64: string, secret: string, key: string): string {
+function decodeUtf8(base64: string, secret: string, key: string): string {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(Buffer.from(base64, 'base64'));
   } catch (error) {
@@ -71,7 +74,7 @@ function textOf(base64: string, secret: string, key: string): string {
 async function readSecret(
   name: string,
   namespace: string,
-  { client, signal }: Pick<Hands, 'client' | 'signal'>,
+  { client, signal }: Pick<EffectContext, 'client' | 'signal'>,
 ): Promise<KubeObject> {
   try {
     return await client.get(Builtin.Secret, { namespace, name }, { signal });

@@ -1,77 +1,87 @@
 import { describe, expect, it } from 'vitest';
-import { ours, ref, testHands } from '../../test/support/hands.ts';
+import { ownedObject, defaultNamespaceRef, createTestEffectContext } from '../../test/support/hands.ts';
 import { Builtin } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
-import { generate } from './generate.ts';
-import { rotate } from './rotate.ts';
+import { createGeneratedSecret } from './generate.ts';
+import { rotateSecret } from './rotate.ts';
 
 const keys = { '0': { make: 'fernet', keep: 3 } } as const;
 const at = '2026-01-02T00:00:00.000Z';
 
-async function withKeys() {
-  const hands = testHands();
-  await generate(
-    { verb: 'generate', type: Builtin.Secret, object: ours(Builtin.Secret, 'k'), keys, again: false },
-    hands,
+async function setUpKeys() {
+  const ctx = createTestEffectContext();
+  await createGeneratedSecret(
+    { verb: 'generate', type: Builtin.Secret, object: ownedObject(Builtin.Secret, 'k'), keys, isRecreation: false },
+    ctx,
   );
-  const read = () => hands.api.get(Builtin.Secret, ref('k'));
+  const read = () => ctx.api.get(Builtin.Secret, defaultNamespaceRef('k'));
   const { uid = '' } = read().metadata;
-  const turn = (more: { at?: string; previous?: string; nonce?: string; uid?: string } = {}) =>
-    rotate(
-      { verb: 'rotate', type: Builtin.Secret, ref: ref('k'), uid, keys, at, previous: undefined, why: 'test', ...more },
-      hands,
+  const runRotation = (overrides: { at?: string; previous?: string; nonce?: string; uid?: string } = {}) =>
+    rotateSecret(
+      {
+        verb: 'rotate',
+        type: Builtin.Secret,
+        ref: defaultNamespaceRef('k'),
+        uid,
+        keys,
+        at,
+        previous: undefined,
+        why: 'test',
+        ...overrides,
+      },
+      ctx,
     );
-  return { hands, read, turn };
+  return { ctx, read, runRotation };
 }
 
 describe('rotate', () => {
   it('promotes the staged key, stages a new one, and writes when, in one request', async () => {
-    const { hands, read, turn } = await withKeys();
+    const { ctx, read, runRotation } = await setUpKeys();
     const before = read()['data'] as Record<string, string>;
-    hands.calls.length = 0;
-    await turn();
+    ctx.calls.length = 0;
+    await runRotation();
     const after = read();
     expect(after['data']).toEqual({ '0': expect.any(String) as string, '1': before['1'], '2': before['0'] });
     expect((after['data'] as Record<string, string>)['0']).not.toBe(before['0']);
     expect(after.metadata.annotations).toMatchObject({ [Annotation.rotatedAt]: at });
-    expect(hands.calls).toEqual(['get Secret', 'mergePatch Secret']);
+    expect(ctx.calls).toEqual(['get Secret', 'mergePatch Secret']);
   });
 
   it('takes the oldest away', async () => {
-    const { read, turn } = await withKeys();
-    await turn();
-    await turn({ at: '2026-01-03T00:00:00.000Z', previous: at });
+    const { read, runRotation } = await setUpKeys();
+    await runRotation();
+    await runRotation({ at: '2026-01-03T00:00:00.000Z', previous: at });
     expect(Object.keys(read()['data'] as object).sort()).toEqual(['0', '2', '3']);
   });
 
   it('does one rotation once, however often it is asked', async () => {
-    const { read, turn } = await withKeys();
-    await turn();
-    const once = read();
-    expect(await turn()).toBe('skipped');
-    expect(await turn({ at: '2026-01-03T00:00:00.000Z' })).toBe('skipped');
-    expect(read()).toEqual(once);
+    const { read, runRotation } = await setUpKeys();
+    await runRotation();
+    const afterFirstRotation = read();
+    expect(await runRotation()).toBe('skipped');
+    expect(await runRotation({ at: '2026-01-03T00:00:00.000Z' })).toBe('skipped');
+    expect(read()).toEqual(afterFirstRotation);
   });
 
   it('writes the nonce that asked for it beside the keys', async () => {
-    const { read, turn } = await withKeys();
-    await turn({ nonce: 'fernet-keys=7' });
+    const { read, runRotation } = await setUpKeys();
+    await runRotation({ nonce: 'fernet-keys=7' });
     expect(Object.values(read().metadata.annotations ?? {})).toContain('fernet-keys=7');
   });
 
   it('is a Conflict for one of two that rotate at once', async () => {
-    const { hands, read, turn } = await withKeys();
+    const { ctx, read, runRotation } = await setUpKeys();
     const stale = read();
-    await turn();
-    const { client } = hands;
-    const late = {
-      ...hands,
+    await runRotation();
+    const { client } = ctx;
+    const staleContext = {
+      ...ctx,
       client: { ...client, get: () => Promise.resolve(stale) } as never,
     };
-    const due = {
+    const action = {
       verb: 'rotate',
       type: Builtin.Secret,
-      ref: ref('k'),
+      ref: defaultNamespaceRef('k'),
       uid: stale.metadata.uid ?? '',
       keys,
       at: '2026-01-02T00:00:00.001Z',
@@ -79,14 +89,14 @@ describe('rotate', () => {
       why: '',
     } as const;
     const before = read();
-    await expect(rotate(due, late)).rejects.toMatchObject({ reason: 'Conflict' });
+    await expect(rotateSecret(action, staleContext)).rejects.toMatchObject({ reason: 'Conflict' });
     expect(read()).toEqual(before);
   });
 
   it('leaves another Secret of that name alone', async () => {
-    const { read, turn } = await withKeys();
+    const { read, runRotation } = await setUpKeys();
     const before = read();
-    await expect(turn({ uid: 'older' })).rejects.toMatchObject({ reason: 'Conflict' });
+    await expect(runRotation({ uid: 'older' })).rejects.toMatchObject({ reason: 'Conflict' });
     expect(read()).toEqual(before);
   });
 });

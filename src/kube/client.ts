@@ -42,7 +42,7 @@ export interface CallOptions {
 
 export interface GetOptions extends CallOptions {
   /** As the API server has it in its cache, out of which it lists: as a rule a little old. */
-  isCached?: boolean;
+  allowStale?: boolean;
 }
 
 export interface ListOptions extends CallOptions {
@@ -52,7 +52,7 @@ export interface ListOptions extends CallOptions {
   limit?: number;
   continue?: string;
   /** What is kept of each item, if anything, asked as it is read: no more than one whole item is held. */
-  each?: (item: KubeObject) => KubeObject | undefined;
+  transformItem?: (item: KubeObject) => KubeObject | undefined;
 }
 
 export interface WatchOptions extends CallOptions {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { firstDifference } from './difference.ts';
+import { findFirstDifference } from './difference.ts';
 
 const json = fc.letrec<{ value: unknown }>((tie) => ({
   value: fc.oneof(
@@ -16,121 +16,121 @@ const record = fc.dictionary(fc.constantFrom('a', 'b', 'spec', 'name', 'ports', 
 
 describe('firstDifference', () => {
   it.each([
-    { wanted: { a: 1 }, live: { a: 1 } },
-    { wanted: { a: 1 }, live: { a: 1, b: 2, c: { d: [] } } },
-    { wanted: { a: undefined }, live: { a: 5 } },
+    { desired: { a: 1 }, live: { a: 1 } },
+    { desired: { a: 1 }, live: { a: 1, b: 2, c: { d: [] } } },
+    { desired: { a: undefined }, live: { a: 5 } },
     // What the server leaves out because it is empty.
-    { wanted: { a: '' }, live: {} },
-    { wanted: { a: {} }, live: {} },
-    { wanted: { tolerations: [] }, live: {} },
-    { wanted: { resources: { requests: {}, limits: {} } }, live: {} },
-    { wanted: { spec: { resources: { requests: {} } } }, live: { spec: { resources: {} } } },
+    { desired: { a: '' }, live: {} },
+    { desired: { a: {} }, live: {} },
+    { desired: { tolerations: [] }, live: {} },
+    { desired: { resources: { requests: {}, limits: {} } }, live: {} },
+    { desired: { spec: { resources: { requests: {} } } }, live: { spec: { resources: {} } } },
     // Quantities by value, where there are quantities.
-    { wanted: { limits: { cpu: '0.7' } }, live: { limits: { cpu: '700m' } } },
-    { wanted: { requests: { memory: '1024Mi' } }, live: { requests: { memory: '1Gi' } } },
-    { wanted: { emptyDir: { sizeLimit: '1024Mi' } }, live: { emptyDir: { sizeLimit: '1Gi' } } },
-    { wanted: { limits: { cpu: 2 } }, live: { limits: { cpu: '2' } } },
+    { desired: { limits: { cpu: '0.7' } }, live: { limits: { cpu: '700m' } } },
+    { desired: { requests: { memory: '1024Mi' } }, live: { requests: { memory: '1Gi' } } },
+    { desired: { emptyDir: { sizeLimit: '1024Mi' } }, live: { emptyDir: { sizeLimit: '1Gi' } } },
+    { desired: { limits: { cpu: 2 } }, live: { limits: { cpu: '2' } } },
     // The server rounds up what is finer than a thousandth.
-    { wanted: { limits: { cpu: '0.0685' } }, live: { limits: { cpu: '69m' } } },
+    { desired: { limits: { cpu: '0.0685' } }, live: { limits: { cpu: '69m' } } },
     // What a policy appends, and the digest that it writes beside a tag.
     {
-      wanted: { tolerations: [{ key: 'a' }, { key: 'b' }] },
+      desired: { tolerations: [{ key: 'a' }, { key: 'b' }] },
       live: { tolerations: [{ key: 'c' }, { key: 'b' }, { key: 'a' }] },
     },
-    { wanted: { capabilities: { drop: ['ALL'] } }, live: { capabilities: { drop: ['KILL', 'ALL'] } } },
+    { desired: { capabilities: { drop: ['ALL'] } }, live: { capabilities: { drop: ['KILL', 'ALL'] } } },
     {
-      wanted: { containers: [{ name: 'a', image: 'r:1/x:2' }] },
+      desired: { containers: [{ name: 'a', image: 'r:1/x:2' }] },
       live: { containers: [{ name: 'a', image: 'r:1/x:2@sha256:0' }] },
     },
     // Lists of named things, with what others added, in another order.
     {
-      wanted: { containers: [{ name: 'a', image: 'x' }] },
+      desired: { containers: [{ name: 'a', image: 'x' }] },
       live: { containers: [{ name: 'side' }, { name: 'a', image: 'x', tty: true }] },
     },
     {
-      wanted: { ports: [{ containerPort: 1, name: 'p' }] },
+      desired: { ports: [{ containerPort: 1, name: 'p' }] },
       live: { ports: [{ containerPort: 2 }, { containerPort: 1, name: 'p', protocol: 'TCP' }] },
     },
-    { wanted: { ports: [{ port: 1 }] }, live: { ports: [{ port: 1, targetPort: 1 }] } },
-    { wanted: { ownerReferences: [{ uid: 'u' }] }, live: { ownerReferences: [{ uid: 'v' }, { uid: 'u' }] } },
-  ])('finds none between wanted $wanted and live $live', ({ wanted, live }) => {
-    expect(firstDifference(wanted, live)).toBeUndefined();
+    { desired: { ports: [{ port: 1 }] }, live: { ports: [{ port: 1, targetPort: 1 }] } },
+    { desired: { ownerReferences: [{ uid: 'u' }] }, live: { ownerReferences: [{ uid: 'v' }, { uid: 'u' }] } },
+  ])('finds none between wanted $desired and live $live', ({ desired, live }) => {
+    expect(findFirstDifference(desired, live)).toBeUndefined();
   });
 
   it.each([
-    { wanted: { spec: { replicas: 1 } }, live: { spec: { replicas: 7 } }, path: 'spec.replicas', found: '7' },
-    { wanted: { spec: { replicas: 0 } }, live: { spec: {} }, path: 'spec.replicas', found: 'nothing' },
-    { wanted: { a: false }, live: {}, path: 'a', found: 'nothing' },
-    { wanted: { a: '1' }, live: { a: 1 }, path: 'a', found: '1' },
-    { wanted: { a: { b: 1 } }, live: { a: 'x' }, path: 'a', found: 'x' },
-    { wanted: { a: { b: 1 } }, live: {}, path: 'a', found: 'nothing' },
-    { wanted: { args: ['a', 'b'] }, live: { args: ['b', 'a'] }, path: 'args[0]', found: 'b' },
-    { wanted: { args: ['a'] }, live: { args: ['a', 'b'] }, path: 'args', found: '["a","b"]' },
-    { wanted: { args: [] }, live: { args: ['a'] }, path: 'args', found: '["a"]' },
-    { wanted: { args: ['a'] }, live: {}, path: 'args', found: 'nothing' },
+    { desired: { spec: { replicas: 1 } }, live: { spec: { replicas: 7 } }, path: 'spec.replicas', actual: '7' },
+    { desired: { spec: { replicas: 0 } }, live: { spec: {} }, path: 'spec.replicas', actual: 'nothing' },
+    { desired: { a: false }, live: {}, path: 'a', actual: 'nothing' },
+    { desired: { a: '1' }, live: { a: 1 }, path: 'a', actual: '1' },
+    { desired: { a: { b: 1 } }, live: { a: 'x' }, path: 'a', actual: 'x' },
+    { desired: { a: { b: 1 } }, live: {}, path: 'a', actual: 'nothing' },
+    { desired: { args: ['a', 'b'] }, live: { args: ['b', 'a'] }, path: 'args[0]', actual: 'b' },
+    { desired: { args: ['a'] }, live: { args: ['a', 'b'] }, path: 'args', actual: '["a","b"]' },
+    { desired: { args: [] }, live: { args: ['a'] }, path: 'args', actual: '["a"]' },
+    { desired: { args: ['a'] }, live: {}, path: 'args', actual: 'nothing' },
     {
-      wanted: { containers: [{ name: 'a' }] },
+      desired: { containers: [{ name: 'a' }] },
       live: { containers: [{ name: 'b' }] },
       path: 'containers[a]',
-      found: 'nothing',
+      actual: 'nothing',
     },
     {
-      wanted: { env: [{ name: 'A', value: '1' }] },
+      desired: { env: [{ name: 'A', value: '1' }] },
       live: { env: [{ name: 'A', value: '2' }] },
       path: 'env[A].value',
-      found: '2',
+      actual: '2',
     },
-    { wanted: { limits: { cpu: '1' } }, live: { limits: { cpu: '1m' } }, path: 'limits.cpu', found: '1m' },
-    { wanted: { limits: { cpu: '69m' } }, live: { limits: { cpu: '70m' } }, path: 'limits.cpu', found: '70m' },
+    { desired: { limits: { cpu: '1' } }, live: { limits: { cpu: '1m' } }, path: 'limits.cpu', actual: '1m' },
+    { desired: { limits: { cpu: '69m' } }, live: { limits: { cpu: '70m' } }, path: 'limits.cpu', actual: '70m' },
     {
-      wanted: { tolerations: [{ key: 'a' }] },
+      desired: { tolerations: [{ key: 'a' }] },
       live: { tolerations: [{ key: 'a', effect: 'x' }] },
       path: 'tolerations',
-      found: '[{"key":"a","effect":"x"}]',
+      actual: '[{"key":"a","effect":"x"}]',
     },
     {
-      wanted: { containers: [{ name: 'a', image: 'x:2@sha256:1' }] },
+      desired: { containers: [{ name: 'a', image: 'x:2@sha256:1' }] },
       live: { containers: [{ name: 'a', image: 'x:2@sha256:0' }] },
       path: 'containers[a].image',
-      found: 'x:2@sha256:0',
+      actual: 'x:2@sha256:0',
     },
     // Not a quantity: a label that looks like one.
-    { wanted: { labels: { size: '1000m' } }, live: { labels: { size: '1' } }, path: 'labels.size', found: '1' },
-  ])('finds $path between wanted $wanted and live $live', ({ wanted, live, path, found }) => {
-    expect(firstDifference(wanted, live)).toMatchObject({ path, found });
+    { desired: { labels: { size: '1000m' } }, live: { labels: { size: '1' } }, path: 'labels.size', actual: '1' },
+  ])('finds $path between wanted $desired and live $live', ({ desired, live, path, actual }) => {
+    expect(findFirstDifference(desired, live)).toMatchObject({ path, actual });
   });
 
   it('never finds one between a thing and itself, nor after something was added', () => {
     fc.assert(
-      fc.property(json, json, (wanted, more) => {
-        expect(firstDifference(wanted, wanted)).toBeUndefined();
-        expect(firstDifference({ a: wanted }, { a: wanted, added: more })).toBeUndefined();
+      fc.property(json, json, (desired, extra) => {
+        expect(findFirstDifference(desired, desired)).toBeUndefined();
+        expect(findFirstDifference({ a: desired }, { a: desired, added: extra })).toBeUndefined();
       }),
     );
   });
 
   it('finds one wherever a value was changed', () => {
     fc.assert(
-      fc.property(record, fc.constantFrom('a', 'b', 'spec'), (wanted, key) => {
-        const found = firstDifference({ ...wanted, [key]: 'wanted' }, { ...wanted, [key]: 'other' });
-        expect(found).toEqual({ path: key, wanted: 'wanted', found: 'other' });
+      fc.property(record, fc.constantFrom('a', 'b', 'spec'), (desired, key) => {
+        const difference = findFirstDifference({ ...desired, [key]: 'wanted' }, { ...desired, [key]: 'other' });
+        expect(difference).toEqual({ path: key, desired: 'wanted', actual: 'other' });
       }),
     );
   });
 
   it('shows long values from where they part', () => {
-    const [wanted, live] = ['a', 'b'].map((end) => ({ image: `registry.example/${'x'.repeat(80)}:${end}` }));
-    expect(firstDifference(wanted, live)).toEqual({
+    const [desired, live] = ['a', 'b'].map((tag) => ({ image: `registry.example/${'x'.repeat(80)}:${tag}` }));
+    expect(findFirstDifference(desired, live)).toEqual({
       path: 'image',
-      wanted: `…${'x'.repeat(19)}:a`,
-      found: `…${'x'.repeat(19)}:b`,
+      desired: `…${'x'.repeat(19)}:a`,
+      actual: `…${'x'.repeat(19)}:b`,
     });
   });
 
   it('changes neither argument, and tells long values in short', () => {
-    const [wanted, live] = [{ a: { b: 'x'.repeat(200) } }, { a: { b: 'y'.repeat(200) } }];
-    const before = structuredClone([wanted, live]);
-    expect(firstDifference(wanted, live)?.found).toHaveLength(78);
-    expect([wanted, live]).toEqual(before);
+    const [desired, live] = [{ a: { b: 'x'.repeat(200) } }, { a: { b: 'y'.repeat(200) } }];
+    const before = structuredClone([desired, live]);
+    expect(findFirstDifference(desired, live)?.actual).toHaveLength(78);
+    expect([desired, live]).toEqual(before);
   });
 });

@@ -1,10 +1,10 @@
-import { storedMillis } from './quantity.ts';
+import { toStoredMilliValue } from './quantity.ts';
 
 /** Where an object is not what we want: `spec.replicas`, and both values in short. */
-export interface Difference {
+export interface FieldDifference {
   readonly path: string;
-  readonly wanted: string;
-  readonly found: string;
+  readonly desired: string;
+  readonly actual: string;
 }
 
 /**
@@ -12,33 +12,35 @@ export interface Difference {
  * no difference. Lists of named things are matched by their merge key, as server-side apply does; quantities are
  * compared by value. Neither argument is changed.
  */
-export function firstDifference(
-  wanted: unknown,
+export function findFirstDifference(
+  desired: unknown,
   live: unknown,
   path = '',
   ignoredPaths?: ReadonlySet<string>,
-): Difference | undefined {
-  if (ignoredPaths?.has(path) === true || (live === undefined && isEmpty(wanted))) return undefined;
-  if (Array.isArray(wanted)) {
-    return Array.isArray(live) ? listDifference(wanted, live, path, ignoredPaths) : different(wanted, live, path);
+): FieldDifference | undefined {
+  if (ignoredPaths?.has(path) === true || (live === undefined && isEmptyValue(desired))) return undefined;
+  if (Array.isArray(desired)) {
+    return Array.isArray(live)
+      ? findListDifference(desired, live, path, ignoredPaths)
+      : describeDifference(desired, live, path);
   }
-  if (isObject(wanted)) {
-    if (!isObject(live)) return different(wanted, live, path);
-    for (const [key, value] of Object.entries(wanted)) {
+  if (isObject(desired)) {
+    if (!isObject(live)) return describeDifference(desired, live, path);
+    for (const [key, value] of Object.entries(desired)) {
       if (value === undefined) continue;
-      const found = firstDifference(value, live[key], path === '' ? key : `${path}.${key}`, ignoredPaths);
-      if (found !== undefined) return found;
+      const difference = findFirstDifference(value, live[key], path === '' ? key : `${path}.${key}`, ignoredPaths);
+      if (difference !== undefined) return difference;
     }
     return undefined;
   }
-  return isSameScalar(wanted, live, path) ? undefined : different(wanted, live, path);
+  return isSameScalar(desired, live, path) ? undefined : describeDifference(desired, live, path);
 }
 
 /** Returns the paths of all fields that differ, by the rules of `firstDifference`. */
-export function differentPaths(wanted: unknown, live: unknown): string[] {
+export function findDifferentPaths(desired: unknown, live: unknown): string[] {
   const paths = new Set<string>();
   for (;;) {
-    const difference = firstDifference(wanted, live, '', paths);
+    const difference = findFirstDifference(desired, live, '', paths);
     if (difference === undefined) return [...paths];
     paths.add(difference.path);
   }
@@ -57,34 +59,34 @@ const mergeKeys: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Lists to which servers and policies append, and of which the order says nothing. */
-const sets: ReadonlySet<string> = new Set(['tolerations', 'drop']);
+const unorderedListFields: ReadonlySet<string> = new Set(['tolerations', 'drop']);
 
-function listDifference(
-  wanted: readonly unknown[],
+function findListDifference(
+  desired: readonly unknown[],
   live: readonly unknown[],
   path: string,
   ignoredPaths: ReadonlySet<string> | undefined,
-): Difference | undefined {
+): FieldDifference | undefined {
   const field = path.slice(path.lastIndexOf('.') + 1);
-  const key = mergeKeyOf(field, wanted);
-  if (sets.has(field)) {
-    const isThere = (item: unknown): boolean => live.some((candidate) => isSame(item, candidate));
-    return wanted.every(isThere) ? undefined : different(wanted, live, path);
+  const key = mergeKeyOf(field, desired);
+  if (unorderedListFields.has(field)) {
+    const isInLiveList = (item: unknown): boolean => live.some((candidate) => isSemanticallyEqual(item, candidate));
+    return desired.every(isInLiveList) ? undefined : describeDifference(desired, live, path);
   }
   if (key === undefined) {
-    if (wanted.length !== live.length) return different(wanted, live, path);
-    for (const [index, item] of wanted.entries()) {
-      const found = firstDifference(item, live[index], `${path}[${index}]`, ignoredPaths);
-      if (found !== undefined) return found;
+    if (desired.length !== live.length) return describeDifference(desired, live, path);
+    for (const [index, item] of desired.entries()) {
+      const difference = findFirstDifference(item, live[index], `${path}[${index}]`, ignoredPaths);
+      if (difference !== undefined) return difference;
     }
     return undefined;
   }
-  for (const item of wanted) {
+  for (const item of desired) {
     if (!isObject(item)) continue;
-    const at = `${path}[${String(item[key])}]`;
+    const itemPath = `${path}[${String(item[key])}]`;
     const match = live.find((candidate) => isObject(candidate) && candidate[key] === item[key]);
-    const found = firstDifference(item, match, at, ignoredPaths);
-    if (found !== undefined) return found;
+    const difference = findFirstDifference(item, match, itemPath, ignoredPaths);
+    if (difference !== undefined) return difference;
   }
   return undefined;
 }
@@ -95,55 +97,55 @@ export function mergeKeyOf(field: string, items: readonly unknown[]): string | u
 }
 
 /** Neither has anything that the other lacks. */
-export function isSame(a: unknown, b: unknown): boolean {
-  return firstDifference(a, b) === undefined && firstDifference(b, a) === undefined;
+export function isSemanticallyEqual(a: unknown, b: unknown): boolean {
+  return findFirstDifference(a, b) === undefined && findFirstDifference(b, a) === undefined;
 }
 
 /** Also where a policy has written beside the tag which digest it stands for. */
-export function isSameImage(wanted: unknown, live: unknown): boolean {
+export function isSameImage(desired: unknown, live: unknown): boolean {
   return (
-    wanted === live || (typeof live === 'string' && !String(wanted).includes('@') && live.split('@')[0] === wanted)
+    desired === live || (typeof live === 'string' && !String(desired).includes('@') && live.split('@')[0] === desired)
   );
 }
 
-function isSameScalar(wanted: unknown, live: unknown, path: string): boolean {
-  if (wanted === live || (path.endsWith('].image') && isSameImage(wanted, live))) return true;
+function isSameScalar(desired: unknown, live: unknown, path: string): boolean {
+  if (desired === live || (path.endsWith('].image') && isSameImage(desired, live))) return true;
   if (!/\b(limits|requests|capacity)\./.test(path) && !path.endsWith('sizeLimit')) return false;
-  const millis = storedMillis(wanted);
-  return millis !== undefined && millis === storedMillis(live);
+  const millis = toStoredMilliValue(desired);
+  return millis !== undefined && millis === toStoredMilliValue(live);
 }
 
 /** What the server leaves out: nothing, an empty text or list, and an object of only such. */
-export function isEmpty(value: unknown): boolean {
+export function isEmptyValue(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0;
-  if (isObject(value)) return Object.values(value).every(isEmpty);
+  if (isObject(value)) return Object.values(value).every(isEmptyValue);
   return value === undefined || value === null || value === '';
 }
 
-function different(wanted: unknown, live: unknown, path: string): Difference {
-  const texts = [textOf(wanted), textOf(live)] as const;
+function describeDifference(desired: unknown, live: unknown, path: string): FieldDifference {
+  const texts = [formatValue(desired), formatValue(live)] as const;
   const [a, b] = texts;
-  let same = 0;
-  while (same < a.length && a[same] === b[same]) same += 1;
+  let commonPrefixLength = 0;
+  while (commonPrefixLength < a.length && a[commonPrefixLength] === b[commonPrefixLength]) commonPrefixLength += 1;
   // From a little before where they part; whole as long as they are short.
-  const from = Math.max(a.length, b.length) > longest ? Math.max(0, same - 20) : 0;
-  return { path, wanted: cut(a, from), found: cut(b, from) };
+  const startIndex = Math.max(a.length, b.length) > maxValueLength ? Math.max(0, commonPrefixLength - 20) : 0;
+  return { path, desired: truncate(a, startIndex), actual: truncate(b, startIndex) };
 }
 
-const longest = 80;
+const maxValueLength = 80;
 
-export function inShort(value: unknown): string {
-  return cut(textOf(value), 0);
+export function formatTruncated(value: unknown): string {
+  return truncate(formatValue(value), 0);
 }
 
-function textOf(value: unknown): string {
+function formatValue(value: unknown): string {
   if (value === undefined) return 'nothing';
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
 
-function cut(text: string, from: number): string {
-  const rest = text.slice(from);
-  return `${from > 0 ? '…' : ''}${rest.length > longest ? `${rest.slice(0, longest - 3)}…` : rest}`;
+function truncate(text: string, startIndex: number): string {
+  const rest = text.slice(startIndex);
+  return `${startIndex > 0 ? '…' : ''}${rest.length > maxValueLength ? `${rest.slice(0, maxValueLength - 3)}…` : rest}`;
 }
 
 export function isObject(value: unknown): value is Record<string, unknown> {

@@ -4,7 +4,7 @@ import type { KubeObject } from './object.ts';
  * What an API request can fail with, as one class with a closed set of reasons.
  * The message never holds a request or response body: bodies can hold Secrets.
  */
-export type ApiReason =
+export type ApiErrorReason =
   | 'NotFound'
   | 'AlreadyExists'
   | 'Conflict'
@@ -20,7 +20,7 @@ export type ApiReason =
   | 'Unsupported';
 
 /** One of `details.causes` of a Status. */
-export interface ApiCause {
+export interface ApiErrorCause {
   readonly field: string;
   readonly message: string;
   /** `FieldValueInvalid`, `NamespaceTerminating`… */
@@ -29,21 +29,21 @@ export interface ApiCause {
 
 export class ApiError extends Error {
   override readonly name = 'ApiError';
-  readonly reason: ApiReason;
+  readonly reason: ApiErrorReason;
   /** HTTP status; 0 where no answer came. */
   readonly code: number;
   /** From Retry-After, in milliseconds. */
   readonly retryAfterMs: number | undefined;
   /** `details.causes` of the Status: which field is wrong and why. */
-  readonly causes: readonly ApiCause[];
+  readonly causes: readonly ApiErrorCause[];
 
   constructor(
-    reason: ApiReason,
+    reason: ApiErrorReason,
     message: string,
     options: {
       code?: number;
       retryAfterMs?: number;
-      causes?: readonly ApiCause[];
+      causes?: readonly ApiErrorCause[];
       cause?: unknown;
     } = {},
   ) {
@@ -55,12 +55,12 @@ export class ApiError extends Error {
   }
 }
 
-export function isApiError(error: unknown, ...reasons: ApiReason[]): error is ApiError {
+export function isApiError(error: unknown, ...reasons: ApiErrorReason[]): error is ApiError {
   return error instanceof ApiError && (reasons.length === 0 || reasons.includes(error.reason));
 }
 
 /** Refused because the namespace is being deleted: nothing new is let into it, whoever asks and however often. */
-export function isNamespaceEnding(error: unknown): boolean {
+export function isNamespaceTerminatingError(error: unknown): boolean {
   return isApiError(error, 'Forbidden') && error.causes.some(({ reason }) => reason === 'NamespaceTerminating');
 }
 
@@ -70,7 +70,7 @@ export class TerminalError extends Error {
 }
 
 /** An object of somebody else's has the name; the message says whose, and what to do. */
-export class NameConflict extends TerminalError {
+export class NameConflictError extends TerminalError {
   readonly object: KubeObject;
 
   constructor(message: string, object: KubeObject, options?: { cause?: unknown }) {
@@ -86,7 +86,7 @@ export class NameConflict extends TerminalError {
  */
 export type ErrorClass = 'transient' | 'conflict' | 'terminal';
 
-export function classify(error: unknown): ErrorClass {
+export function classifyError(error: unknown): ErrorClass {
   if (error instanceof TerminalError) return 'terminal';
   if (!(error instanceof ApiError)) return 'transient';
   switch (error.reason) {

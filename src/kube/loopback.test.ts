@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { refusalOnLoopback } from './loopback.ts';
+import { validateLoopbackHeaders } from './loopback.ts';
 
 it.each([
   { host: '127.0.0.1:8080' },
@@ -8,7 +8,7 @@ it.each([
   { host: 'LOCALHOST' },
   { host: '127.0.0.1:8080', origin: 'http://127.0.0.1:8080' },
 ])('a server on loopback answers %j', (headers) => {
-  expect(refusalOnLoopback(headers)).toBeUndefined();
+  expect(validateLoopbackHeaders(headers)).toBeUndefined();
 });
 
 it.each([
@@ -18,6 +18,6 @@ it.each([
   [{ host: '127.0.0.1:8080', origin: 'http://127.0.0.1:3000' }, 'http://127.0.0.1:3000'],
   [{ host: '127.0.0.1:8080', origin: 'null' }, 'null'],
   [{}, 'localhost'],
-])('a server on loopback refuses %j, and says why', (headers, said) => {
-  expect(refusalOnLoopback(headers)).toContain(said);
+])('a server on loopback refuses %j, and says why', (headers, expectedText) => {
+  expect(validateLoopbackHeaders(headers)).toContain(expectedText);
 });

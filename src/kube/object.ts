@@ -65,7 +65,7 @@ export function apiVersionOf(type: ResourceType): string {
 }
 
 /** `deployments.apps`, `secrets`: the name kubectl uses, unique in a cluster. */
-export function resourceName(type: ResourceType): string {
+export function qualifiedResourceName(type: ResourceType): string {
   let name = resourceNames.get(type);
   if (name === undefined)
     resourceNames.set(type, (name = type.group === '' ? type.plural : `${type.plural}.${type.group}`));

@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
-import { plain } from './plain.ts';
+import { sanitizeForTerminal } from './plain.ts';
 
 it('shows what would steer a terminal or turn words around, and leaves lines, tabs and any script as they are', () => {
-  expect(plain('a\u001b[31m b\u0007 \u202edaer\u2069 \ud800')).toBe('a\ufffd[31m b\ufffd \ufffddaer\ufffd \ufffd');
-  expect(plain('one\n\ttwo é 😀 שלום')).toBe('one\n\ttwo é 😀 שלום');
+  expect(sanitizeForTerminal('a\u001b[31m b\u0007 \u202edaer\u2069 \ud800')).toBe(
+    'a\ufffd[31m b\ufffd \ufffddaer\ufffd \ufffd',
+  );
+  expect(sanitizeForTerminal('one\n\ttwo é 😀 שלום')).toBe('one\n\ttwo é 😀 שלום');
 });

@@ -8,7 +8,7 @@ export interface Clock {
   /** Milliseconds that never go backwards: for leases, back-off and durations. */
   monotonic(): number;
   /** Calls `run` once after `ms`; the returned function takes it back. */
-  after(ms: number, run: () => void): () => void;
+  after(ms: number, callback: () => void): () => void;
 }
 
 export interface Random {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { quantityValue } from './quantity.ts';
+import { parseQuantity } from './quantity.ts';
 
 describe('quantityValue', () => {
   it.each([
@@ -23,7 +23,7 @@ describe('quantityValue', () => {
     { text: '1E-3', value: 0.001 },
     { text: 7, value: 7 },
   ])('of $text is $value', ({ text, value }) => {
-    expect(quantityValue(text)).toBe(value);
+    expect(parseQuantity(text)).toBe(value);
   });
 
   it.each([
@@ -45,7 +45,7 @@ describe('quantityValue', () => {
     {},
     true,
   ])('of %j is none', (text) => {
-    expect(quantityValue(text)).toBeUndefined();
+    expect(parseQuantity(text)).toBeUndefined();
   });
 
   it('is the same for each way to write it, whatever the API server makes of it', () => {
@@ -53,10 +53,10 @@ describe('quantityValue', () => {
       fc.property(fc.nat(100_000), (thousandths) => {
         const plain = (thousandths / 1000).toFixed(3);
         for (const text of [plain, `${thousandths}m`, `${thousandths}000u`, `${thousandths}e-3`, `${Number(plain)}`]) {
-          expect([text, quantityValue(text)]).toEqual([text, quantityValue(plain)]);
+          expect([text, parseQuantity(text)]).toEqual([text, parseQuantity(plain)]);
         }
-        expect(quantityValue(`${plain}k`)).toBe(quantityValue(String(thousandths)));
-        expect(quantityValue(`${plain}M`)).toBe(quantityValue(`${thousandths}k`));
+        expect(parseQuantity(`${plain}k`)).toBe(parseQuantity(String(thousandths)));
+        expect(parseQuantity(`${plain}M`)).toBe(parseQuantity(`${thousandths}k`));
       }),
       { numRuns: 2000 },
     );
@@ -65,8 +65,8 @@ describe('quantityValue', () => {
   it('grows with the number', () => {
     fc.assert(
       fc.property(fc.nat(1_000_000), fc.constantFrom('', 'm', 'k', 'Mi', 'Gi', 'Ti'), (number, suffix) => {
-        const [less, more] = [quantityValue(`${number}${suffix}`), quantityValue(`${number + 1}${suffix}`)];
-        expect(less).toBeLessThan(more ?? 0);
+        const [smaller, larger] = [parseQuantity(`${number}${suffix}`), parseQuantity(`${number + 1}${suffix}`)];
+        expect(smaller).toBeLessThan(larger ?? 0);
       }),
     );
   });

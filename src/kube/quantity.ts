@@ -1,18 +1,29 @@
-const decimal: Readonly<Record<string, number>> = { n: -9, u: -6, m: -3, '': 0, k: 3, M: 6, G: 9, T: 12, P: 15, E: 18 };
-const binary: Readonly<Record<string, number>> = { Ki: 10, Mi: 20, Gi: 30, Ti: 40, Pi: 50, Ei: 60 };
-const form = /^([+-]?[0-9.]+)(?:[eE]([+-]?[0-9]+)|([numkMGTPE]|[KMGTPE]i)?)$/;
+const decimalExponents: Readonly<Record<string, number>> = {
+  n: -9,
+  u: -6,
+  m: -3,
+  '': 0,
+  k: 3,
+  M: 6,
+  G: 9,
+  T: 12,
+  P: 15,
+  E: 18,
+};
+const binaryExponents: Readonly<Record<string, number>> = { Ki: 10, Mi: 20, Gi: 30, Ti: 40, Pi: 50, Ei: 60 };
+const quantityPattern = /^([+-]?[0-9.]+)(?:[eE]([+-]?[0-9]+)|([numkMGTPE]|[KMGTPE]i)?)$/;
 
 /**
  * The value of a Kubernetes quantity (`10Gi`, `500m`, `1e3`) in its base unit; undefined when it is none. Exactly the same
  * for each way to write it (`0.7` and `700m`): the exponent is read as part of the number, not multiplied in.
  */
-export function quantityValue(text: unknown): number | undefined {
+export function parseQuantity(text: unknown): number | undefined {
   if (typeof text === 'number') return text;
   if (typeof text !== 'string') return undefined;
-  const match = form.exec(text);
+  const match = quantityPattern.exec(text);
   if (match === null) return undefined;
   const [, digits, exponent, suffix = ''] = match;
-  const number = Number(`${digits}e${exponent ?? decimal[suffix] ?? 0}`) * 2 ** (binary[suffix] ?? 0);
+  const number = Number(`${digits}e${exponent ?? decimalExponents[suffix] ?? 0}`) * 2 ** (binaryExponents[suffix] ?? 0);
   return Number.isNaN(number) ? undefined : number;
 }
 
@@ -25,15 +36,15 @@ const MAX_BINARY_MILLIS = (2n ** 63n - 1n) * 1000n;
  * Returns undefined unless the input is a non-negative quantity. Sources: `ParseQuantity` in k8s.io/apimachinery and
  * `SetDefaults_ResourceList` in k8s.io/kubernetes.
  */
-export function storedMillis(quantity: unknown): bigint | undefined {
-  if ((quantityValue(quantity) ?? -1) < 0) return undefined;
-  const [, digits, exponent, suffix = ''] = form.exec(String(quantity)) ?? [];
+export function toStoredMilliValue(quantity: unknown): bigint | undefined {
+  if ((parseQuantity(quantity) ?? -1) < 0) return undefined;
+  const [, digits, exponent, suffix = ''] = quantityPattern.exec(String(quantity)) ?? [];
   if (digits === undefined) return undefined;
   const [whole = '', fraction = ''] = digits.split('.');
-  const mantissa = BigInt(whole + fraction) << BigInt(binary[suffix] ?? 0);
+  const mantissa = BigInt(whole + fraction) << BigInt(binaryExponents[suffix] ?? 0);
   // The exponent is user input. Limiting it bounds the size of the result.
-  const power = Math.min(Math.max(Number(exponent ?? decimal[suffix] ?? 0), -100), 100) + 3 - fraction.length;
+  const power = Math.min(Math.max(Number(exponent ?? decimalExponents[suffix] ?? 0), -100), 100) + 3 - fraction.length;
   const scale = 10n ** BigInt(Math.abs(power));
   const millis = power >= 0 ? mantissa * scale : (mantissa + scale - 1n) / scale;
-  return suffix in binary && millis > MAX_BINARY_MILLIS ? MAX_BINARY_MILLIS : millis;
+  return suffix in binaryExponents && millis > MAX_BINARY_MILLIS ? MAX_BINARY_MILLIS : millis;
 }

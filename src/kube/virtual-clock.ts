@@ -1,9 +1,9 @@
 import type { Clock } from './ports.ts';
 
 interface Timer {
-  readonly due: number;
+  readonly dueAtMs: number;
   readonly order: number;
-  readonly run: () => void;
+  readonly callback: () => void;
 }
 
 /**
@@ -28,53 +28,57 @@ export class VirtualClock implements Clock {
     return this.#elapsed;
   }
 
-  after(ms: number, run: () => void): () => void {
-    const timer = { due: this.#elapsed + Math.max(0, ms), order: this.#order++, run };
+  after(ms: number, callback: () => void): () => void {
+    const timer = { dueAtMs: this.#elapsed + Math.max(0, ms), order: this.#order++, callback };
     this.#timers.add(timer);
     return () => this.#timers.delete(timer);
   }
 
   /** Lets `ms` pass, running what falls due on the way, in order. */
   async advance(ms: number): Promise<void> {
-    const end = this.#elapsed + ms;
-    await settle();
-    for (let timer = this.#next(); timer !== undefined && timer.due <= end; timer = this.#next()) {
+    const endMs = this.#elapsed + ms;
+    await flushMicrotasks();
+    for (let timer = this.#next(); timer !== undefined && timer.dueAtMs <= endMs; timer = this.#next()) {
       await this.#fire(timer);
     }
-    this.#elapsed = end;
+    this.#elapsed = endMs;
   }
 
   /** Lets time pass, timer by timer, until `holds` is true. False when `limitMs` passed or no timer was left. */
-  async until(holds: () => boolean, limitMs = 3_600_000): Promise<boolean> {
-    const end = this.#elapsed + limitMs;
-    await settle();
-    while (!holds()) {
+  async advanceUntil(condition: () => boolean, limitMs = 3_600_000): Promise<boolean> {
+    const endMs = this.#elapsed + limitMs;
+    await flushMicrotasks();
+    while (!condition()) {
       const timer = this.#next();
-      if (timer === undefined || timer.due > end) return false;
+      if (timer === undefined || timer.dueAtMs > endMs) return false;
       await this.#fire(timer);
     }
     return true;
   }
 
   #next(): Timer | undefined {
-    let first: Timer | undefined;
+    let earliest: Timer | undefined;
     for (const timer of this.#timers) {
-      if (first === undefined || timer.due < first.due || (timer.due === first.due && timer.order < first.order)) {
-        first = timer;
+      if (
+        earliest === undefined ||
+        timer.dueAtMs < earliest.dueAtMs ||
+        (timer.dueAtMs === earliest.dueAtMs && timer.order < earliest.order)
+      ) {
+        earliest = timer;
       }
     }
-    return first;
+    return earliest;
   }
 
   async #fire(timer: Timer): Promise<void> {
     this.#timers.delete(timer);
-    this.#elapsed = Math.max(this.#elapsed, timer.due);
-    timer.run();
-    await settle();
+    this.#elapsed = Math.max(this.#elapsed, timer.dueAtMs);
+    timer.callback();
+    await flushMicrotasks();
   }
 }
 
 /** Resolves when every promise that can make progress by itself has. */
-function settle(): Promise<void> {
+function flushMicrotasks(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
-import { readyCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { createReadyCluster, type TestCluster } from '../../test/support/cloud.ts';
 import { Builtin } from '../kube/object.ts';
 
-function configFiles(cloud: TestCloud, service: string): Record<string, string> {
+function configFiles(cloud: TestCluster, service: string): Record<string, string> {
   const data = cloud.get(Builtin.Secret, `cloud-${service}-config`)?.['data'] as Record<string, string>;
   return Object.fromEntries(Object.entries(data).map(([name, content]) => [name, atob(content)]));
 }
 
 /** Returns the threads of each process and the minimum number of processes. Arguments override the file. */
-function concurrencyOf(cloud: TestCloud, service: string, component: string): { threads: number; processes: number } {
+function concurrencyOf(cloud: TestCluster, service: string, component: string): { threads: number; processes: number } {
   const spec = cloud.get(Builtin.Deployment, `cloud-${service}-${component}`)?.['spec'] as {
     template: { spec: { containers: { command: string[] }[] } };
   };
@@ -25,7 +25,7 @@ it.each([
   { release: '2025.2', nova: { threads: 1, processes: 2 } },
   { release: '2026.1', nova: threaded },
 ])('each API of $release serves concurrent requests, without threads under eventlet', async ({ release, nova }) => {
-  const cloud = await readyCloud([['OpenStackControlPlane', 'cloud', { release, ovnNetwork: {} }]]);
+  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', { release, ovnNetwork: {} }]]);
   expect(concurrencyOf(cloud, 'keystone', 'api')).toEqual(threaded);
   expect(concurrencyOf(cloud, 'placement', 'api')).toEqual(threaded);
   expect(concurrencyOf(cloud, 'neutron', 'server')).toEqual(threaded);
@@ -34,7 +34,7 @@ it.each([
 });
 
 it('each call to another API has a timeout without high availability', async () => {
-  const cloud = await readyCloud([['OpenStackControlPlane', 'cloud', { ovnNetwork: {} }]]);
+  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', { ovnNetwork: {} }]]);
   const clients = ['glance', 'placement', 'neutron', 'nova'].flatMap((service) =>
     Object.entries(configFiles(cloud, service))
       .filter(([name]) => name.endsWith('.conf'))

@@ -1,39 +1,56 @@
 import { z } from 'zod';
-import type { Files } from './engine/child.ts';
+import type { FileTemplates } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
-import { childName, type Scope } from './engine/scope.ts';
+import { managedResourceName, type RenderContext } from './engine/scope.ts';
 import { applicationCredential } from './parts/access/application-credential.ts';
-import { loggedIn, secretFor } from './parts/access/credential.ts';
-import { acceptedData, databaseFiles, databaseMade, databaseOf } from './parts/data/database.ts';
-import { databaseSecrets, generated } from './parts/data/secret.ts';
-import { configFiles } from './parts/data/config.ts';
-import { apiColumn, apiStatus, apiStatusOf, publicUrl, serviceUrl, wsgiApi } from './parts/openstack/api.ts';
-import { catalogFiles, otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
-import { apiCertificate, certificateConditions } from './parts/tls/api-certificate.ts';
-import { extraConfig } from './parts/openstack/extra-config.ts';
-import { authtokenSection, missingIdentity, servicePassword } from './parts/openstack/identity.ts';
-import { commonSections, databaseSection, osloConfig } from './parts/openstack/oslo.ts';
-import { catalogStep, cleanUpFor, databaseStep, schemaStep } from './parts/openstack/steps.ts';
-import { ingressPolicy } from './parts/pods/network-policy.ts';
-import { imageFor, type Mount } from './parts/pods/pod-spec.ts';
-import { bin, configMounts } from './parts/pods/program.ts';
-import { uwsgiFiles } from './parts/pods/uwsgi.ts';
-import { databaseRules, serviceFields, serviceUses } from './parts/spec.ts';
+import { withCredentialRotation, credentialSecret } from './parts/access/credential.ts';
+import {
+  checkpointPatchForAcceptedData,
+  databaseSqlFiles,
+  describeExistingDatabase,
+  getServiceDatabase,
+} from './parts/data/database.ts';
+import { databasePasswordSecrets, generatedSecret } from './parts/data/secret.ts';
+import { configSecret } from './parts/data/config.ts';
+import {
+  apiEndpointColumn,
+  apiStatusFields,
+  buildApiStatus,
+  resolvePublicUrl,
+  ownServiceUrl,
+  wsgiApiResources,
+} from './parts/openstack/api.ts';
+import { catalogJobFiles, onKeystoneDataReplaced, type CatalogEntry } from './parts/openstack/catalog.ts';
+import { apiCertificateResources, certificateExpiryConditions } from './parts/tls/api-certificate.ts';
+import { extraConfigField } from './parts/openstack/extra-config.ts';
+import { keystoneAuthtokenSection, checkKeystoneExists, servicePasswordSecret } from './parts/openstack/identity.ts';
+import { commonOsloSections, databaseConfigSection, renderOsloConfig } from './parts/openstack/oslo.ts';
+import {
+  catalogRegistrationStep,
+  serviceCleanUpJobs,
+  databaseCreationStep,
+  schemaMigrationStep,
+} from './parts/openstack/steps.ts';
+import { ingressNetworkPolicy } from './parts/pods/network-policy.ts';
+import { imageFor, type ContainerMount } from './parts/pods/pod-spec.ts';
+import { kollaVenvBinary, configFileMounts } from './parts/pods/program.ts';
+import { uwsgiConfigFiles } from './parts/pods/uwsgi.ts';
+import { databaseServiceRules, commonServiceFields, commonServiceDependencies } from './parts/spec.ts';
 
-const spec = z.strictObject({ ...serviceFields, extraConfig: extraConfig(['barbican.conf']) });
+const spec = z.strictObject({ ...commonServiceFields, extraConfig: extraConfigField(['barbican.conf']) });
 
 type Spec = z.output<typeof spec>;
 
-const user = 42403;
+const serviceUid = 42403;
 const port = 9311;
 
-const image = (scope: Scope<Spec>): string => imageFor(scope, 'barbican-api');
+const image = (scope: RenderContext<Spec>): string => imageFor(scope, 'barbican-api');
 
-const entry: CatalogEntry<Spec> = {
+const catalogEntry: CatalogEntry<Spec> = {
   type: 'key-manager',
   name: 'barbican',
   roles: ['service'],
-  url: endpoint,
+  url: internalEndpoint,
 };
 
 /** Barbican: keeps the secrets of the cloud's users, sealed in its database. */
@@ -41,88 +58,97 @@ export const barbican = defineKind(
   {
     kind: 'Barbican',
     plural: 'barbicans',
-    about:
+    description:
       'Barbican deploys the OpenStack Key Manager service, which stores keys, passwords and certificates for users.',
     spec,
-    status: z.object(apiStatus),
-    columns: [apiColumn],
-    rules: databaseRules,
+    status: z.object(apiStatusFields),
+    columns: [apiEndpointColumn],
+    rules: databaseServiceRules,
   },
   {
     version: 1,
-    scales: 'api',
+    scaleTarget: 'api',
     api: { port },
-    recordOn: 'db-password',
-    uses: serviceUses,
+    checkpointSecret: 'db-password',
+    dependencies: commonServiceDependencies,
     steps: {
       SecretsReady: {
-        about: 'The Secrets that contain the passwords, the key encryption key (KEK) and the configuration exist.',
-        apply: [
-          ingressPolicy<Spec>(),
-          ...databaseSecrets<Spec>(),
-          servicePassword<Spec>(),
-          secretFor(applicationCredential),
-          generated<Spec>({
+        description:
+          'The Secrets that contain the passwords, the key encryption key (KEK) and the configuration exist.',
+        resources: [
+          ingressNetworkPolicy<Spec>(),
+          ...databasePasswordSecrets<Spec>(),
+          servicePasswordSecret<Spec>(),
+          credentialSecret(applicationCredential),
+          generatedSecret<Spec>({
             id: 'kek',
             keys: { kek: { make: 'key', bytes: 32 } },
-            irreplaceable: databaseMade,
-            seals: true,
+            findDependentData: describeExistingDatabase,
+            encryptsData: true,
           }),
-          ...apiCertificate('api'),
-          configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
+          ...apiCertificateResources('api'),
+          configSecret<Spec>({ id: 'config', files: renderConfigFiles, blocker: checkKeystoneExists }),
         ],
       },
-      DBCreated: databaseStep<Spec>(),
-      DBSynced: schemaStep<Spec>({
+      DBCreated: databaseCreationStep<Spec>(),
+      DBSynced: schemaMigrationStep<Spec>({
         image,
-        status: () => [bin('barbican-status'), '--config-file', conf],
-        program: (scope) => ({
-          user,
-          command: [bin('barbican-manage'), '--config-file', conf, 'db', 'upgrade'],
-          mounts: mounts(scope),
+        statusCommand: () => [kollaVenvBinary('barbican-status'), '--config-file', configPath],
+        container: (scope) => ({
+          user: serviceUid,
+          command: [kollaVenvBinary('barbican-manage'), '--config-file', configPath, 'db', 'upgrade'],
+          mounts: serviceMounts(scope),
         }),
       }),
       Deployed: {
-        about: 'The Barbican API is running and ready.',
-        needs: ['database', 'cache', 'identity'],
-        apply: loggedIn<Spec>(
+        description: 'The Barbican API is running and ready.',
+        dependsOn: ['database', 'cache', 'identity'],
+        resources: withCredentialRotation<Spec>(
           [applicationCredential],
-          wsgiApi<Spec>({ name: 'barbican', image, user, port, files, mounts, answers: { up: '/healthcheck' } }),
+          wsgiApiResources<Spec>({
+            name: 'barbican',
+            image,
+            user: serviceUid,
+            port,
+            files: renderConfigFiles,
+            mounts: serviceMounts,
+            healthPaths: { startupPath: '/healthcheck' },
+          }),
         ),
       },
-      Bootstrapped: catalogStep<Spec>(entry),
+      Bootstrapped: catalogRegistrationStep<Spec>(catalogEntry),
     },
-    cleanUp: cleanUpFor<Spec>(),
-    rebase: [acceptedData, otherCatalog],
-    conditions: certificateConditions,
-    status: (scope) => apiStatusOf(scope, endpoint(scope)),
+    cleanUp: serviceCleanUpJobs<Spec>(),
+    onDataReplaced: [checkpointPatchForAcceptedData, onKeystoneDataReplaced],
+    conditions: certificateExpiryConditions,
+    status: (scope) => buildApiStatus(scope, internalEndpoint(scope)),
   },
 );
 
-const conf = '/etc/barbican/barbican.conf';
+const configPath = '/etc/barbican/barbican.conf';
 
-function endpoint(scope: Scope<Spec>): string {
-  return serviceUrl(scope, 'api', port);
+function internalEndpoint(scope: RenderContext<Spec>): string {
+  return ownServiceUrl(scope, 'api', port);
 }
 
-function mounts(scope: Scope<Spec>): Mount[] {
-  return configMounts(scope, { [conf]: 'barbican.conf' });
+function serviceMounts(scope: RenderContext<Spec>): ContainerMount[] {
+  return configFileMounts(scope, { [configPath]: 'barbican.conf' });
 }
 
-function files(scope: Scope<Spec>): Files {
-  const database = databaseOf(scope);
+function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
+  const database = getServiceDatabase(scope);
   return {
-    'barbican.conf': osloConfig('barbican.conf', scope.cr.spec.extraConfig, {
-      DEFAULT: { use_stderr: true, host_href: publicUrl(scope.cr.spec, endpoint(scope)) },
-      database: databaseSection(database),
-      keystone_authtoken: authtokenSection(scope, entry.name, entry.type),
+    'barbican.conf': renderOsloConfig('barbican.conf', scope.cr.spec.extraConfig, {
+      DEFAULT: { use_stderr: true, host_href: resolvePublicUrl(scope.cr.spec, internalEndpoint(scope)) },
+      database: databaseConfigSection(database),
+      keystone_authtoken: keystoneAuthtokenSection(scope, catalogEntry.name, catalogEntry.type),
       queue: { enable: false },
       // Without it, Barbican takes one that everybody can read in its source.
-      simple_crypto_plugin: { kek: [{ secret: childName(scope, 'kek'), key: 'kek', as: 'ini' }] },
-      ...commonSections,
+      simple_crypto_plugin: { kek: [{ secret: managedResourceName(scope, 'kek'), key: 'kek', encoding: 'ini' }] },
+      ...commonOsloSections,
     }),
-    ...uwsgiFiles(scope, { module: 'barbican.api.app:get_api_wsgi_script()', port, conf }),
-    ...catalogFiles(scope, entry),
-    ...databaseFiles(database),
+    ...uwsgiConfigFiles(scope, { module: 'barbican.api.app:get_api_wsgi_script()', port, conf: configPath }),
+    ...catalogJobFiles(scope, catalogEntry),
+    ...databaseSqlFiles(database),
   };
 }

@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { TestCloud } from '../../test/support/cloud.ts';
-import { startMembers, type Members } from '../../test/support/members.ts';
+import type { TestCluster } from '../../test/support/cloud.ts';
+import { startClusteredResourceFixture, type ClusteredResourceFixture } from '../../test/support/members.ts';
 import { Builtin } from '../kube/object.ts';
 
-let cloud: TestCloud;
-let log: string[];
-let settled: Members['settled'];
+let cloud: TestCluster;
+let podEvents: string[];
+let waitUntilSettled: ClusteredResourceFixture['waitUntilSettled'];
 
-const names = (): string[] =>
+const serviceNames = (): string[] =>
   cloud.world.api.store
     .list(Builtin.Service, 'default')
     .map(({ metadata }) => metadata.name)
@@ -15,30 +15,34 @@ const names = (): string[] =>
     .sort();
 
 beforeEach(async () => {
-  ({ cloud, log, settled } = await startMembers('RabbitMQ', 'q', /^q-\d$/));
+  ({
+    cluster: cloud,
+    log: podEvents,
+    waitUntilSettled,
+  } = await startClusteredResourceFixture('RabbitMQ', 'q', /^q-\d$/));
 });
 
 describe('A cluster of brokers', () => {
   it('is made at once, and each member is called by its own name', async () => {
     await cloud.apply('RabbitMQ', 'q', { clusterEnabled: true, replicas: 3 });
-    await settled();
-    expect(log).toEqual(['ADDED q-0', 'ADDED q-1', 'ADDED q-2']);
-    expect(names()).toEqual(['q', 'q-0', 'q-1', 'q-2']);
+    await waitUntilSettled();
+    expect(podEvents).toEqual(['ADDED q-0', 'ADDED q-1', 'ADDED q-2']);
+    expect(serviceNames()).toEqual(['q', 'q-0', 'q-1', 'q-2']);
   });
 
   it('takes a Pod away only when its broker has left by itself', async () => {
     await cloud.apply('RabbitMQ', 'q', {});
-    await settled();
+    await waitUntilSettled();
     await cloud.apply('RabbitMQ', 'q', { clusterEnabled: true, replicas: 3 });
-    await settled();
-    expect(log).toEqual(['ADDED q-0', 'DELETED q-0', 'ADDED q-0', 'ADDED q-1', 'ADDED q-2']);
-    log.length = 0;
+    await waitUntilSettled();
+    expect(podEvents).toEqual(['ADDED q-0', 'DELETED q-0', 'ADDED q-0', 'ADDED q-1', 'ADDED q-2']);
+    podEvents.length = 0;
     await cloud.apply('RabbitMQ', 'q', { clusterEnabled: true, replicas: 1 });
-    const undo = cloud.world.behave((pod) => pod.metadata.name === 'q-2', { neverReady: false });
+    const undo = cloud.world.overridePodBehavior((pod) => pod.metadata.name === 'q-2', { neverReady: false });
     await cloud.clock.advance(300_000);
-    expect(log).toEqual([]);
+    expect(podEvents).toEqual([]);
     undo();
-    await settled();
-    expect(log).toEqual(['DELETED q-2', 'DELETED q-1']);
+    await waitUntilSettled();
+    expect(podEvents).toEqual(['DELETED q-2', 'DELETED q-1']);
   });
 });

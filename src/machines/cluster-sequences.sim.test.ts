@@ -1,26 +1,26 @@
 import { describe, expect, it } from 'vitest';
-import { ClusterModel } from '../../test/support/cluster-model.ts';
-import { conditionOf, isReady, namespace, testCloud } from '../../test/support/cloud.ts';
-import { clusterOf } from '../../test/support/clusters.ts';
+import { ReplicationModel } from '../../test/support/cluster-model.ts';
+import { conditionOf, isReady, namespace, createTestCluster } from '../../test/support/cloud.ts';
+import { clusteredSpecByKind } from '../../test/support/clusters.ts';
 import { byTier, firstSeed } from '../../test/support/tier.ts';
 import { Builtin } from '../kube/object.ts';
-import { seeded } from '../sandbox/test-world.ts';
+import { seededRandom } from '../sandbox/test-world.ts';
 import { Annotation } from './engine/annotations.ts';
 
 const seeds = Array.from({ length: byTier({ gate: 8, nightly: 200 }) }, (_, index) => firstSeed + index);
 const STEPS = 16;
 
 describe.each([
-  { kind: 'MariaDB', set: 'c', repository: 'mariadb-server', versions: ['10.11', '11.4', '11.8'] },
-  { kind: 'RabbitMQ', set: 'c', repository: 'rabbitmq', versions: ['3.13', '4.0', '4.1'] },
+  { kind: 'MariaDB', statefulSet: 'c', repository: 'mariadb-server', versions: ['10.11', '11.4', '11.8'] },
+  { kind: 'RabbitMQ', statefulSet: 'c', repository: 'rabbitmq', versions: ['3.13', '4.0', '4.1'] },
   // OVN can be downgraded, because its members never convert a database to an older schema.
-  { kind: 'OVNNetwork', set: 'c-nb-db', repository: 'ovn-nb-db-server', versions: ['2026.1'] },
-])('A cluster of $kind', ({ kind, set, repository, versions }) => {
+  { kind: 'OVNNetwork', statefulSet: 'c-nb-db', repository: 'ovn-nb-db-server', versions: ['2026.1'] },
+])('A cluster of $kind', ({ kind, statefulSet, repository, versions }) => {
   it.each(seeds)('keeps its newest data through random sizes, images and lost volumes, seed %i', async (seed) => {
-    const cloud = await testCloud({ seed, delays: 'real-looking' });
-    const random = seeded(seed);
+    const cloud = await createTestCluster({ seed, delays: 'real-looking' });
+    const random = seededRandom(seed);
     const pick = <T>(choices: readonly T[]): T => choices[Math.floor(random.fraction() * choices.length)]!;
-    const model = new ClusterModel(cloud, set);
+    const model = new ReplicationModel(cloud, statefulSet);
     let operator = await cloud.start();
 
     const desired = { members: 3, tag: versions[0]! };
@@ -29,28 +29,28 @@ describe.each([
     const apply = (change: Partial<typeof desired>) => {
       const { members, tag } = Object.assign(desired, change);
       const image = `quay.io/openstack.kolla/${repository}:${tag}`;
-      return cloud.apply(kind, 'c', { ...clusterOf[kind]!(members), spread: 'Preferred', image });
+      return cloud.apply(kind, 'c', { ...clusteredSpecByKind[kind]!(members), spread: 'Preferred', image });
     };
-    const member = () => `${set}-${pick([0, 0, 0, 1, 2, 3])}`;
+    const pickMember = () => `${statefulSet}-${pick([0, 0, 0, 1, 2, 3])}`;
     const remove = async (type: typeof Builtin.Pod, name: string) =>
       cloud.get(type, name) && (await cloud.admin.delete(type, { namespace, name }));
     const faults: (() => void)[] = [];
-    const repair = () => faults.splice(0).forEach((end) => end());
+    const repair = () => faults.splice(0).forEach((endFault) => endFault());
 
     const actions: Record<string, () => unknown> = {
       stop: () => apply({ members: 0 }),
       scale: () => apply({ members: pick([1, 1, 3, 5]) }),
       image: () => apply({ tag: `${pick(versions)}${pick(['', '', '', '-missing'])}` }),
-      'member down': () => faults.push(model.stop(member())),
-      'member cannot start': async (name = member()) => {
+      'member down': () => faults.push(model.stop(pickMember())),
+      'member cannot start': async (name = pickMember()) => {
         faults.push(model.block(name));
         await remove(Builtin.Pod, name);
       },
-      'volume lost': async (name = member()) => {
+      'volume lost': async (name = pickMember()) => {
         await remove(Builtin.PersistentVolumeClaim, `data-${name}`);
         await remove(Builtin.Pod, name);
       },
-      'StatefulSet deleted': () => remove(Builtin.StatefulSet, set),
+      'StatefulSet deleted': () => remove(Builtin.StatefulSet, statefulSet),
       'operator restarted': async () => {
         operator.kill();
         operator = await cloud.start();

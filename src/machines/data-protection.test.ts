@@ -1,32 +1,32 @@
 import { describe, expect, it } from 'vitest';
-import { conditionOf, isReady, keystoneStack, namespace, readyCloud } from '../../test/support/cloud.ts';
-import type { Manifest, TestCloud } from '../../test/support/cloud.ts';
+import { conditionOf, isReady, keystoneStack, namespace, createReadyCluster } from '../../test/support/cloud.ts';
+import type { ResourceManifest, TestCluster } from '../../test/support/cloud.ts';
 import { Builtin, refOf } from '../kube/object.ts';
-import { storedStatus } from './engine/status/stored.ts';
+import { readStoredStatus } from './engine/status/stored.ts';
 import { kinds } from './index.ts';
 
-const galera: Manifest = ['MariaDB', 'mariadb', { galeraEnabled: true, replicas: 3, spread: 'Preferred' }];
+const galera: ResourceManifest = ['MariaDB', 'mariadb', { galeraEnabled: true, replicas: 3, spread: 'Preferred' }];
 
-async function start(resources: readonly Manifest[]): Promise<TestCloud> {
-  const cloud = await readyCloud(resources);
+async function start(resources: readonly ResourceManifest[]): Promise<TestCluster> {
+  const cloud = await createReadyCluster(resources);
   await cloud.start();
   await cloud.clock.advance(60_000);
   return cloud;
 }
 
 /** Patches the spec of the resource that is named after its kind, and lets the operator finish. */
-async function patchSpec(cloud: TestCloud, kind: string, spec: object): Promise<void> {
+async function patchSpec(cloud: TestCluster, kind: string, spec: object): Promise<void> {
   await cloud.admin.mergePatch(cloud.typeOf(kind), { namespace, name: kind.toLowerCase() }, { spec });
   await cloud.clock.advance(600_000);
 }
 
-async function deleteClaims(cloud: TestCloud, ...ordinals: number[]): Promise<void> {
+async function deleteClaims(cloud: TestCluster, ...ordinals: number[]): Promise<void> {
   for (const ordinal of ordinals)
     await cloud.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: `data-mariadb-${ordinal}` });
   await cloud.clock.advance(60_000);
 }
 
-const runningMembers = (cloud: TestCloud): number[] =>
+const runningMembers = (cloud: TestCluster): number[] =>
   [0, 1, 2].filter((ordinal) => cloud.get(Builtin.Pod, `mariadb-${ordinal}`) !== undefined);
 
 describe('a Galera cluster with terminating PVCs', () => {
@@ -85,7 +85,7 @@ it('warns that writes may be lost if Galera loses volumes while no member is rea
 
 describe('a restore of older Secrets', () => {
   /** Returns a function that writes the current data and annotations of the Secrets back. */
-  function saveSecrets(cloud: TestCloud): () => Promise<void> {
+  function saveSecrets(cloud: TestCluster): () => Promise<void> {
     const secrets = cloud.world.api.store.list(Builtin.Secret, namespace);
     const saved = structuredClone(secrets.filter(({ metadata }) => metadata.ownerReferences === undefined));
     return async () => {
@@ -130,14 +130,14 @@ it('keeps reporting VolumeTerminating for Glance while a release change waits fo
 it('reconciles each resource of a highly available cloud whose status has an invalid signature', async () => {
   const spread = { spread: 'Preferred' };
   const spec = { availability: 'HA', tls: { enabled: true }, mariadb: spread, rabbitmq: spread, ovnNetwork: spread };
-  const cloud = await readyCloud([['OpenStackControlPlane', 'c', spec]]);
+  const cloud = await createReadyCluster([['OpenStackControlPlane', 'c', spec]]);
   const signatures = () =>
     kinds
       .flatMap(({ type }) => cloud.world.api.store.list(type, namespace))
-      .map((cr) => storedStatus(cr)?.machine.signature);
+      .map((cr) => readStoredStatus(cr)?.machine.signature);
   for (const { type } of kinds) {
     for (const cr of cloud.world.api.store.list(type, namespace)) {
-      const status = { ...storedStatus(cr), machine: { ...storedStatus(cr)?.machine, signature: 'invalid' } };
+      const status = { ...readStoredStatus(cr), machine: { ...readStoredStatus(cr)?.machine, signature: 'invalid' } };
       await cloud.admin.replace(type, { ...cr, status }, { subresource: 'status' });
     }
   }

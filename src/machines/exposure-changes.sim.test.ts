@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { conditionOf, isReady, namespace, readyCloud, type TestCloud } from '../../test/support/cloud.ts';
-import { install } from '../../test/support/install.ts';
+import { conditionOf, isReady, namespace, createReadyCluster, type TestCluster } from '../../test/support/cloud.ts';
+import { installStubCrd } from '../../test/support/install.ts';
 import { BackendTLSPolicy, Builtin, HTTPRoute, refOf, type KubeObject, type ResourceType } from '../kube/object.ts';
-import { storedLedger, storedStatus } from './engine/status/stored.ts';
-import { securedOf } from './parts/tls/cloud-tls.ts';
+import { readStatusCheckpoint, readStoredStatus } from './engine/status/stored.ts';
+import { getTlsSpec } from './parts/tls/cloud-tls.ts';
 
 const controlPlane = 'OpenStackControlPlane';
 const base = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 const domains = ['example.org'];
 const gateway = (name: string) => ({ domains, gateway: { name, namespace: 'gateways' } });
 const ingress = (className: string) => ({ domains, ingress: { className } });
-const loadBalancer = (more = {}) => ({ service: { type: 'LoadBalancer', ...more } });
+const loadBalancer = (overrides = {}) => ({ service: { type: 'LoadBalancer', ...overrides } });
 const nodePort = { domains, service: { type: 'NodePort' } };
 
 interface ExposureSpec {
@@ -23,15 +23,15 @@ interface ExposureSpec {
 const specOf = (object: KubeObject) => object['spec'] as ExposureSpec;
 
 /** A Ready control plane, with stand-ins for the controllers of Gateways, Ingresses and load balancers. */
-async function setUp(more: object = {}) {
-  const cloud: TestCloud = await readyCloud([[controlPlane, 'c', { ...base, ...more }]]);
-  await install(cloud, HTTPRoute);
-  await install(cloud, BackendTLSPolicy);
+async function setUp(overrides: object = {}) {
+  const cloud: TestCluster = await createReadyCluster([[controlPlane, 'c', { ...base, ...overrides }]]);
+  await installStubCrd(cloud, HTTPRoute);
+  await installStubCrd(cloud, BackendTLSPolicy);
   await cloud.start();
   const list = (type: ResourceType) => cloud.world.api.store.list(type, namespace);
   const services = () => list(Builtin.Service).filter(({ metadata }) => metadata.name.endsWith('-public'));
   const objects = () => [...list(HTTPRoute), ...list(Builtin.Ingress), ...services()];
-  const cr = () => cloud.cr(controlPlane, 'c');
+  const getControlPlane = () => cloud.cr(controlPlane, 'c');
   const setStatus = (type: ResourceType, object: KubeObject, status: object) =>
     cloud.admin.mergePatch(type, refOf(object), { status }, { subresource: 'status' });
 
@@ -59,7 +59,8 @@ async function setUp(more: object = {}) {
     for (const policy of list(BackendTLSPolicy))
       await setStatus(BackendTLSPolicy, policy, { ancestors: [{ conditions: [accepted] }] });
   }
-  const isCurrent = () => storedStatus(cr()!)?.observedGeneration === cr()?.metadata.generation;
+  const isGenerationObserved = () =>
+    readStoredStatus(getControlPlane()!)?.observedGeneration === getControlPlane()?.metadata.generation;
 
   return {
     cloud,
@@ -68,12 +69,16 @@ async function setUp(more: object = {}) {
     issueCertificates,
     acceptRoutes,
     uids: () => objects().map(({ metadata }) => metadata.uid),
-    condition: () => conditionOf(cr(), 'PublicEndpointsReady'),
+    condition: () => conditionOf(getControlPlane(), 'PublicEndpointsReady'),
     /** The URL with which the catalog Job of Glance last succeeded. */
-    catalogUrl: () => storedLedger(cloud.cr('Glance', 'c-glance')!)?.jobs['endpoint-create']?.['public'],
+    catalogUrl: () => readStatusCheckpoint(cloud.cr('Glance', 'c-glance')!)?.jobs['endpoint-create']?.['public'],
     /** Changes the spec, and runs the operator until it is idle. The controllers do not react. */
     async change(desired: object | undefined): Promise<void> {
-      await cloud.apply(controlPlane, 'c', { ...base, ...more, ...(desired && { endpoints: { public: desired } }) });
+      await cloud.apply(controlPlane, 'c', {
+        ...base,
+        ...overrides,
+        ...(desired && { endpoints: { public: desired } }),
+      });
       await cloud.clock.advance(300_000);
     },
     /** Runs the controllers until the control plane is Ready. */
@@ -83,9 +88,9 @@ async function setUp(more: object = {}) {
         await issueCertificates();
         await acceptRoutes();
         await cloud.clock.advance(60_000);
-        if (isReady(cr()) && isCurrent()) return;
+        if (isReady(getControlPlane()) && isGenerationObserved()) return;
       }
-      expect.fail(conditionOf(cr(), 'Ready')?.message);
+      expect.fail(conditionOf(getControlPlane(), 'Ready')?.message);
     },
   };
 }
@@ -102,20 +107,20 @@ describe('a change of exposure', () => {
     { change: 'service.loadBalancerClass', from: loadBalancer(), to: loadBalancer({ loadBalancerClass: 'b' }) },
     { change: 'the port of a Service', from: loadBalancer(), to: { ...loadBalancer(), port: 80 } },
   ])('keeps the old objects and URL until the new objects are ready: $change', async ({ from, to }) => {
-    const scene = await setUp();
-    await scene.change(from);
-    await scene.converge();
-    const [oldObjects, oldUrl] = [scene.objects(), scene.catalogUrl()];
+    const harness = await setUp();
+    await harness.change(from);
+    await harness.converge();
+    const [oldObjects, oldUrl] = [harness.objects(), harness.catalogUrl()];
 
-    await scene.change(to);
-    expect(scene.objects()).toEqual(expect.arrayContaining(oldObjects));
-    expect(scene.objects()).toHaveLength(10);
-    expect(scene.catalogUrl()).toBe(oldUrl);
-    expect(scene.condition()?.status).toBe('False');
+    await harness.change(to);
+    expect(harness.objects()).toEqual(expect.arrayContaining(oldObjects));
+    expect(harness.objects()).toHaveLength(10);
+    expect(harness.catalogUrl()).toBe(oldUrl);
+    expect(harness.condition()?.status).toBe('False');
 
-    await scene.converge();
-    expect(scene.objects()).toHaveLength(5);
-    for (const { metadata } of oldObjects) expect(scene.uids()).not.toContain(metadata.uid);
+    await harness.converge();
+    expect(harness.objects()).toHaveLength(5);
+    for (const { metadata } of oldObjects) expect(harness.uids()).not.toContain(metadata.uid);
   });
 
   it.each([
@@ -128,9 +133,9 @@ describe('a change of exposure', () => {
     },
     { change: 'scheme', from: ingress('a'), to: { ...ingress('a'), scheme: 'http' } },
   ])('serves the old URL until the catalog has moved: $change', async ({ from, to }) => {
-    const scene = await setUp();
-    const served = () =>
-      scene
+    const harness = await setUp();
+    const servedEndpoints = () =>
+      harness
         .objects()
         .filter(({ metadata }) => metadata.name.startsWith('c-glance'))
         .flatMap((object) => {
@@ -142,93 +147,93 @@ describe('a change of exposure', () => {
           }));
         });
     const pauseGlance = (paused: string) =>
-      scene.cloud.admin.mergePatch(
-        scene.cloud.typeOf('Glance'),
+      harness.cloud.admin.mergePatch(
+        harness.cloud.typeOf('Glance'),
         { namespace, name: 'c-glance' },
         { metadata: { annotations: { 'openstack.k8s.io/paused': paused } } },
       );
-    await scene.change(from);
-    await scene.converge();
-    const [[old], oldUrl] = [served(), scene.catalogUrl()];
+    await harness.change(from);
+    await harness.converge();
+    const [[oldEndpoint], oldUrl] = [servedEndpoints(), harness.catalogUrl()];
 
     await pauseGlance('true');
-    await scene.change(to);
-    expect(served()).toContainEqual(old);
+    await harness.change(to);
+    expect(servedEndpoints()).toContainEqual(oldEndpoint);
 
     await pauseGlance('false');
-    await scene.converge();
-    expect(scene.catalogUrl()).not.toBe(oldUrl);
-    expect(served()).not.toContainEqual(old);
+    await harness.converge();
+    expect(harness.catalogUrl()).not.toBe(oldUrl);
+    expect(servedEndpoints()).not.toContainEqual(oldEndpoint);
   });
 
   it('reuses the old objects when it is reverted', async () => {
-    const scene = await setUp();
-    await scene.change(gateway('a'));
-    await scene.converge();
-    const uids = scene.uids();
-    await scene.change(gateway('misspelled'));
-    await scene.change(gateway('a'));
-    expect(scene.uids()).toEqual(uids);
-    expect(scene.condition()?.status).toBe('True');
+    const harness = await setUp();
+    await harness.change(gateway('a'));
+    await harness.converge();
+    const uids = harness.uids();
+    await harness.change(gateway('misspelled'));
+    await harness.change(gateway('a'));
+    expect(harness.uids()).toEqual(uids);
+    expect(harness.condition()?.status).toBe('True');
   });
 
   it('runs two methods together, and moves the catalog only when the old one is removed', async () => {
-    const scene = await setUp();
+    const harness = await setUp();
     const service = { domains, ...loadBalancer() };
-    await scene.change(service);
-    await scene.converge();
-    await scene.change({ ...service, ...gateway('a') });
-    await scene.converge();
-    expect([scene.objects().length, scene.catalogUrl()]).toEqual([10, 'http://glance.example.org:9292']);
-    await scene.change(gateway('a'));
-    expect([scene.objects().length, scene.catalogUrl()]).toEqual([5, 'https://glance.example.org']);
+    await harness.change(service);
+    await harness.converge();
+    await harness.change({ ...service, ...gateway('a') });
+    await harness.converge();
+    expect([harness.objects().length, harness.catalogUrl()]).toEqual([10, 'http://glance.example.org:9292']);
+    await harness.change(gateway('a'));
+    expect([harness.objects().length, harness.catalogUrl()]).toEqual([5, 'https://glance.example.org']);
   });
 
   it('keeps the routes and their TLS policies until the APIs accept the plaintext connections of an Ingress', async () => {
-    const scene = await setUp({ tls: { enabled: true } });
-    const { cloud } = scene;
-    const mode = () => securedOf(cloud.cr('Glance', 'c-glance')).tls?.mode;
-    await scene.change(gateway('a'));
-    await scene.converge();
+    const harness = await setUp({ tls: { enabled: true } });
+    const { cloud } = harness;
+    const mode = () => getTlsSpec(cloud.cr('Glance', 'c-glance')).tls?.mode;
+    await harness.change(gateway('a'));
+    await harness.converge();
     expect(mode()).toBe('Required');
     const removals: object[] = [];
     cloud.world.api.store.subscribe(undefined, ({ type, object: { kind, metadata } }) => {
       if (type === 'DELETED' && metadata.name === 'c-glance') removals.push({ kind, mode: mode() });
     });
     const unchecked = { domains, ingress: { waitForAddress: false, waitForCertificate: false } };
-    await scene.change(unchecked);
-    await scene.converge();
+    await harness.change(unchecked);
+    await harness.converge();
     expect(removals).toEqual(['HTTPRoute', 'BackendTLSPolicy'].map((kind) => ({ kind, mode: 'Preferred' })));
   });
 });
 
 describe('a public endpoint', () => {
   it('is not ready while its Ingress has no address or no certificate', async () => {
-    const scene = await setUp();
-    await scene.change(ingress('a'));
-    expect([scene.condition()?.reason, scene.catalogUrl()]).toEqual(['AddressPending', undefined]);
-    await scene.assignAddresses();
-    await scene.cloud.clock.advance(60_000);
-    expect([scene.condition()?.reason, scene.catalogUrl()]).toEqual(['IngressCertificateMissing', undefined]);
-    await scene.issueCertificates();
-    await scene.cloud.clock.advance(60_000);
-    expect([scene.condition()?.status, scene.catalogUrl()]).toEqual(['True', 'https://glance.example.org']);
+    const harness = await setUp();
+    await harness.change(ingress('a'));
+    expect([harness.condition()?.reason, harness.catalogUrl()]).toEqual(['AddressPending', undefined]);
+    await harness.assignAddresses();
+    await harness.cloud.clock.advance(60_000);
+    expect([harness.condition()?.reason, harness.catalogUrl()]).toEqual(['IngressCertificateMissing', undefined]);
+    await harness.issueCertificates();
+    await harness.cloud.clock.advance(60_000);
+    expect([harness.condition()?.status, harness.catalogUrl()]).toEqual(['True', 'https://glance.example.org']);
   });
 
   it('is not ready while the Gateway cannot resolve the backend of its route', async () => {
-    const scene = await setUp();
-    await scene.change(gateway('a'));
-    await scene.acceptRoutes('False');
-    await scene.cloud.clock.advance(60_000);
-    expect([scene.condition()?.reason, scene.catalogUrl()]).toEqual(['BackendUnavailable', undefined]);
+    const harness = await setUp();
+    await harness.change(gateway('a'));
+    await harness.acceptRoutes('False');
+    await harness.cloud.clock.advance(60_000);
+    expect([harness.condition()?.reason, harness.catalogUrl()]).toEqual(['BackendUnavailable', undefined]);
   });
 
   it('can have its own Service annotations', async () => {
-    const scene = await setUp();
+    const harness = await setUp();
     const annotations = { 'example.org/address': 'shared' };
-    await scene.change(loadBalancer({ annotations, apiAnnotations: { nova: { 'example.org/address': 'own' } } }));
+    await harness.change(loadBalancer({ annotations, apiAnnotations: { nova: { 'example.org/address': 'own' } } }));
     const addressOf = (name: string) =>
-      scene.cloud.get(Builtin.Service, name)?.metadata.annotations?.['example.org/address'];
+      harness.cloud.get(Builtin.Service, name)?.metadata.annotations?.['example.org/address'];
     expect(['c-nova-public', 'c-glance-public'].map(addressOf)).toEqual(['own', 'shared']);
   });
 });

@@ -1,199 +1,208 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { conditionOf, isReady, type TestCloud } from '../../test/support/cloud.ts';
-import { startMembers, type Members } from '../../test/support/members.ts';
+import { conditionOf, isReady, type TestCluster } from '../../test/support/cloud.ts';
+import { startClusteredResourceFixture, type ClusteredResourceFixture } from '../../test/support/members.ts';
 import { mentioning, numbersIn } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 
-let cloud: TestCloud;
+let cloud: TestCluster;
 /** Pods of members as they go and come. */
-let log: string[];
-let cr: Members['cr'];
-let settled: Members['settled'];
+let podEvents: string[];
+let cr: ClusteredResourceFixture['cr'];
+let waitUntilSettled: ClusteredResourceFixture['waitUntilSettled'];
 
-const write = (spec: object) => cloud.apply('MariaDB', 'm', spec);
+const applySpec = (spec: object) => cloud.apply('MariaDB', 'm', spec);
 const members = (): readonly KubeObject[] =>
   cloud.world.api.store.list(Builtin.Pod, 'default').filter(({ metadata }) => /^m-\d$/.test(metadata.name));
 const uids = () => Object.fromEntries(members().map(({ metadata: { name, uid } }) => [name, uid]));
 const imageOf = (pod: KubeObject) => (pod['spec'] as { containers: [{ image: string }] }).containers[0].image;
-const leadsTo = () => {
+const serviceTarget = () => {
   const { selector } = cloud.get(Builtin.Service, 'm')!['spec'] as { selector: Record<string, string> };
   return selector['app.kubernetes.io/component'];
 };
 const loseNodeOf = (name: string) =>
-  cloud.world.faults.begin(`node-lost:${(cloud.get(Builtin.Pod, name)!['spec'] as { nodeName: string }).nodeName}`);
+  cloud.world.faults.inject(`node-lost:${(cloud.get(Builtin.Pod, name)!['spec'] as { nodeName: string }).nodeName}`);
 const cluster = { galeraEnabled: true, replicas: 3 };
 
 beforeEach(async () => {
-  ({ cloud, log, cr, settled } = await startMembers('MariaDB', 'm', /^m-\d$/));
+  ({
+    cluster: cloud,
+    log: podEvents,
+    cr,
+    waitUntilSettled,
+  } = await startClusteredResourceFixture('MariaDB', 'm', /^m-\d$/));
 });
 
 describe('A Galera cluster', () => {
   it('is made at once, each member on a node of its own, and reached by proxies', async () => {
-    await write(cluster);
-    await settled();
-    expect(log).toEqual(['ADDED m-0', 'ADDED m-1', 'ADDED m-2']);
+    await applySpec(cluster);
+    await waitUntilSettled();
+    expect(podEvents).toEqual(['ADDED m-0', 'ADDED m-1', 'ADDED m-2']);
     expect(new Set(members().map((pod) => (pod['spec'] as { nodeName: string }).nodeName)).size).toBe(3);
-    expect(leadsTo()).toBe('proxy');
+    expect(serviceTarget()).toBe('proxy');
     expect(cloud.get(Builtin.Service, 'm')?.['spec']).not.toHaveProperty('publishNotReadyAddresses');
   });
 
   it('gives members and proxies the priority that it is told', async () => {
-    await write({ ...cluster, priorityClassName: 'data' });
-    await settled();
+    await applySpec({ ...cluster, priorityClassName: 'data' });
+    await waitUntilSettled();
     const pods = cloud.world.api.store.list(Builtin.Pod, 'default');
     expect(pods).toMatchObject(Array.from({ length: 6 }, () => ({ spec: { priorityClassName: 'data' } })));
   });
 
   it('has proxies of Kolla where its image has a version of its own, which haproxy has not', async () => {
-    await write({ ...cluster, image: 'quay.io/openstack.kolla/mariadb-server:10.11' });
-    await settled();
+    await applySpec({ ...cluster, image: 'quay.io/openstack.kolla/mariadb-server:10.11' });
+    await waitUntilSettled();
     expect(JSON.stringify(cloud.get(Builtin.Deployment, 'm-proxy')?.['spec'])).toContain('/haproxy:2026.1-');
   });
 
   it('says that there are too few nodes, or shares them where it may', async () => {
-    await write({ galeraEnabled: true, replicas: 5 });
-    const why = (): string => conditionOf(cr(), 'Ready')?.message ?? '';
-    expect(await cloud.clock.until(() => why().includes('anti-affinity'), 900_000)).toBe(true);
+    await applySpec({ galeraEnabled: true, replicas: 5 });
+    const readyMessage = (): string => conditionOf(cr(), 'Ready')?.message ?? '';
+    expect(await cloud.clock.advanceUntil(() => readyMessage().includes('anti-affinity'), 900_000)).toBe(true);
     expect(cr()?.['status']).toMatchObject({ cause: { reason: 'Unschedulable', kind: 'Pod' } });
-    expect(why()).toMatch(/Pod\/m-\d/);
-    expect(why()).toMatch(/0\/\d nodes are available: \d node\(s\) didn't match/);
-    await write({ galeraEnabled: true, replicas: 5, spread: 'Preferred' });
-    await settled();
+    expect(readyMessage()).toMatch(/Pod\/m-\d/);
+    expect(readyMessage()).toMatch(/0\/\d nodes are available: \d node\(s\) didn't match/);
+    await applySpec({ galeraEnabled: true, replicas: 5, spread: 'Preferred' });
+    await waitUntilSettled();
     expect(members()).toHaveLength(5);
   });
 
   it('has no two members in one zone, and says so while there are too few', async () => {
-    const label = (name: string, rack: string) =>
+    const labelNode = (name: string, rack: string) =>
       cloud.admin.mergePatch(Builtin.Node, { name }, { metadata: { labels: { rack } } });
-    await Promise.all([label('a', '1'), label('b', '1'), label('c', '2')]);
-    await write({ ...cluster, topologyKey: 'rack' });
-    const why = (): string => conditionOf(cr(), 'Ready')?.message ?? '';
-    expect(await cloud.clock.until(() => why().includes("3 node(s) didn't match pod anti"), 900_000)).toBe(true);
-    await label('a', '0');
-    await settled();
+    await Promise.all([labelNode('a', '1'), labelNode('b', '1'), labelNode('c', '2')]);
+    await applySpec({ ...cluster, topologyKey: 'rack' });
+    const readyMessage = (): string => conditionOf(cr(), 'Ready')?.message ?? '';
+    expect(
+      await cloud.clock.advanceUntil(() => readyMessage().includes("3 node(s) didn't match pod anti"), 900_000),
+    ).toBe(true);
+    await labelNode('a', '0');
+    await waitUntilSettled();
     expect(JSON.stringify(cloud.get(Builtin.Deployment, 'm-proxy'))).toMatch(/preferredDuring.*"topologyKey":"rack"/);
   });
 
   // detects-mutation: rollout-ignores-unavailable-member
   it('replaces one member at a time, and none while another is away', async () => {
-    await write(cluster);
-    await settled();
-    log.length = 0;
+    await applySpec(cluster);
+    await waitUntilSettled();
+    podEvents.length = 0;
     const image = 'quay.io/openstack.kolla/mariadb-server:2026.1-mine';
-    const undo = cloud.world.behave((pod) => pod.metadata.name === 'm-1' && imageOf(pod) === image, {
+    const undo = cloud.world.overridePodBehavior((pod) => pod.metadata.name === 'm-1' && imageOf(pod) === image, {
       neverReady: true,
     });
-    await write({ ...cluster, image });
+    await applySpec({ ...cluster, image });
     await cloud.clock.advance(600_000);
-    expect(log).toEqual(['DELETED m-2', 'ADDED m-2', 'DELETED m-1', 'ADDED m-1']);
+    expect(podEvents).toEqual(['DELETED m-2', 'ADDED m-2', 'DELETED m-1', 'ADDED m-1']);
     undo();
-    await settled();
-    expect(log.slice(4)).toEqual(['DELETED m-0', 'ADDED m-0']);
+    await waitUntilSettled();
+    expect(podEvents.slice(4)).toEqual(['DELETED m-0', 'ADDED m-0']);
     expect(new Set(members().map(imageOf))).toEqual(new Set([image]));
   });
 
   it('grows out of a single server, which becomes a cluster before there are others, and shrinks one by one', async () => {
-    await write({});
-    await settled();
+    await applySpec({});
+    await waitUntilSettled();
     const [claim, { dataID }] = [
       cloud.get(Builtin.PersistentVolumeClaim, 'data-m-0'),
       cr()!['status'] as { dataID: string },
     ];
-    expect(leadsTo()).toBe('server');
-    log.length = 0;
-    await write(cluster);
-    await settled();
-    expect(log).toEqual(['DELETED m-0', 'ADDED m-0', 'ADDED m-1', 'ADDED m-2']);
-    expect(leadsTo()).toBe('proxy');
-    log.length = 0;
-    await write({ galeraEnabled: true, replicas: 1 });
-    await settled();
-    expect(log).toEqual(['DELETED m-2', 'DELETED m-1']);
-    await write(cluster);
-    await settled();
+    expect(serviceTarget()).toBe('server');
+    podEvents.length = 0;
+    await applySpec(cluster);
+    await waitUntilSettled();
+    expect(podEvents).toEqual(['DELETED m-0', 'ADDED m-0', 'ADDED m-1', 'ADDED m-2']);
+    expect(serviceTarget()).toBe('proxy');
+    podEvents.length = 0;
+    await applySpec({ galeraEnabled: true, replicas: 1 });
+    await waitUntilSettled();
+    expect(podEvents).toEqual(['DELETED m-2', 'DELETED m-1']);
+    await applySpec(cluster);
+    await waitUntilSettled();
     expect(cloud.get(Builtin.PersistentVolumeClaim, 'data-m-0')?.metadata.uid).toBe(claim?.metadata.uid);
     expect(cr()?.['status']).toMatchObject({ dataID });
   });
 
   // detects-mutation: loss-of-all-volumes-ignored
   it('loses one volume after the other without a question, and asks when all are gone', async () => {
-    await write(cluster);
-    await settled();
+    await applySpec(cluster);
+    await waitUntilSettled();
     const { dataID } = cr()!['status'] as { dataID: string };
-    const lose = async (...ordinals: readonly number[]): Promise<void> => {
-      const gone = (type: ResourceType, prefix: string) =>
+    const loseVolumes = async (...ordinals: readonly number[]): Promise<void> => {
+      const deleteEach = (type: ResourceType, prefix: string) =>
         ordinals.map((ordinal) => cloud.admin.delete(type, { namespace: 'default', name: `${prefix}-${ordinal}` }));
-      await Promise.all([...gone(Builtin.PersistentVolumeClaim, 'data-m'), ...gone(Builtin.Pod, 'm')]);
+      await Promise.all([...deleteEach(Builtin.PersistentVolumeClaim, 'data-m'), ...deleteEach(Builtin.Pod, 'm')]);
       await cloud.clock.advance(120_000);
     };
     const before = uids();
     for (const ordinal of [0, 1, 2]) {
-      await lose(ordinal);
+      await loseVolumes(ordinal);
       expect(isReady(cr()), conditionOf(cr(), 'Ready')?.message).toBe(true);
       expect(cr()?.['status']).toMatchObject({ dataID });
     }
     expect(Object.values(uids()).some((uid) => Object.values(before).includes(uid))).toBe(false);
-    await lose(0, 1, 2);
+    await loseVolumes(0, 1, 2);
     expect(cr()?.['status']).toMatchObject({ cause: { reason: 'DataReplaced', name: 'data-m-0' } });
     const uid = cloud.get(Builtin.PersistentVolumeClaim, 'data-m-0')?.metadata.uid;
     await cloud.apply('MariaDB', 'm', cluster, { annotations: { 'openstack.k8s.io/accept-data': `${uid}=restored` } });
-    await settled();
+    await waitUntilSettled();
     expect(cr()?.['status']).toMatchObject({ dataID: uid });
   });
 
   it('is given up again where there are no nodes for it', async () => {
-    await write({ ...cluster, replicas: 5 });
-    expect(await cloud.clock.until(() => members().length === 5, 600_000)).toBe(true);
+    await applySpec({ ...cluster, replicas: 5 });
+    expect(await cloud.clock.advanceUntil(() => members().length === 5, 600_000)).toBe(true);
     await cloud.clock.advance(60_000);
-    log.length = 0;
-    await write({ ...cluster, replicas: 3 });
-    await settled();
+    podEvents.length = 0;
+    await applySpec({ ...cluster, replicas: 3 });
+    await waitUntilSettled();
     // Who has no node is no member, and need not wait for the one that leaves.
-    expect(log.toSorted()).toEqual(['DELETED m-3', 'DELETED m-4']);
+    expect(podEvents.toSorted()).toEqual(['DELETED m-3', 'DELETED m-4']);
   });
 
   it('is Available while most of it answers', async () => {
-    await write(cluster);
-    await settled();
-    const isAvailable = () => conditionOf(cr(), 'Available')?.status;
+    await applySpec(cluster);
+    await waitUntilSettled();
+    const availableStatus = () => conditionOf(cr(), 'Available')?.status;
     const undo = ['m-1', 'm-2'].map((name) => {
-      const end = cloud.world.behave((pod) => pod.metadata.name === name, { neverReady: true });
-      return end;
+      const restore = cloud.world.overridePodBehavior((pod) => pod.metadata.name === name, { neverReady: true });
+      return restore;
     });
-    expect(await cloud.clock.until(() => isAvailable() === 'False', 600_000)).toBe(true);
+    expect(await cloud.clock.advanceUntil(() => availableStatus() === 'False', 600_000)).toBe(true);
     undo[0]?.();
-    expect(await cloud.clock.until(() => isAvailable() === 'True', 600_000)).toBe(true);
+    expect(await cloud.clock.advanceUntil(() => availableStatus() === 'True', 600_000)).toBe(true);
     undo[1]?.();
   });
 
   it('is Available while those by which it grows get their copies', async () => {
-    await write({ ...cluster, replicas: 1 });
-    await settled();
-    cloud.world.behave(({ metadata }) => /^m-[12]$/.test(metadata.name), { neverReady: true });
-    await write(cluster);
-    expect(await cloud.clock.until(() => conditionOf(cr(), 'Available')?.status !== 'True', 300_000)).toBe(false);
+    await applySpec({ ...cluster, replicas: 1 });
+    await waitUntilSettled();
+    cloud.world.overridePodBehavior(({ metadata }) => /^m-[12]$/.test(metadata.name), { neverReady: true });
+    await applySpec(cluster);
+    expect(await cloud.clock.advanceUntil(() => conditionOf(cr(), 'Available')?.status !== 'True', 300_000)).toBe(
+      false,
+    );
     expect(numbersIn(conditionOf(cr(), 'Ready')?.message)).toEqual([1, 3]);
   });
 
   it.each([{ image: 'quay.io/openstack.kolla/mariadb-server:2026.1-mine' }, { replicas: 1 }])(
     'takes no member away for %o while one is on a lost node, whose containers still count as ready',
     async (change) => {
-      await write(cluster);
-      await settled();
+      await applySpec(cluster);
+      await waitUntilSettled();
       loseNodeOf('m-0');
       await cloud.clock.advance(2_000);
       expect(cr()?.['status']).toMatchObject({ cause: { reason: 'Degraded', kind: 'Pod', name: 'm-0' } });
       expect(cloud.get(Builtin.Pod, 'm-0')?.['status']).toMatchObject({ containerStatuses: [{ ready: true }] });
-      log.length = 0;
-      await write({ ...cluster, ...change });
+      podEvents.length = 0;
+      await applySpec({ ...cluster, ...change });
       await cloud.clock.advance(600_000);
-      expect(log).toEqual([]);
+      expect(podEvents).toEqual([]);
     },
   );
 
   it('names the members without which there is no majority, and what it means to give them up', async () => {
-    await write(cluster);
-    await settled();
+    await applySpec(cluster);
+    await waitUntilSettled();
     for (const name of ['m-1', 'm-2']) loseNodeOf(name);
     // Before they are evicted, and after.
     for (const ms of [10_000, 600_000]) {
@@ -204,18 +213,18 @@ describe('A Galera cluster', () => {
   });
 
   it('comes back as what it was, and never as a single server', async () => {
-    await write(cluster);
-    await settled();
+    await applySpec(cluster);
+    await waitUntilSettled();
     const { dataID } = cr()!['status'] as { dataID: string };
     await cloud.admin.delete(cloud.typeOf('MariaDB'), { namespace: 'default', name: 'm' });
-    expect(await cloud.clock.until(() => cr() === undefined && members().length === 0, 600_000)).toBe(true);
-    await write({});
-    const ready = () => conditionOf(cr(), 'Ready');
-    expect(await cloud.clock.until(() => ready()?.reason === 'ClusteringRequired', 600_000)).toBe(true);
-    expect(ready()?.message).toContain('galeraEnabled');
+    expect(await cloud.clock.advanceUntil(() => cr() === undefined && members().length === 0, 600_000)).toBe(true);
+    await applySpec({});
+    const readyCondition = () => conditionOf(cr(), 'Ready');
+    expect(await cloud.clock.advanceUntil(() => readyCondition()?.reason === 'ClusteringRequired', 600_000)).toBe(true);
+    expect(readyCondition()?.message).toContain('galeraEnabled');
     expect(members()).toEqual([]);
-    await write(cluster);
-    await settled();
+    await applySpec(cluster);
+    await waitUntilSettled();
     expect(cr()?.['status']).toMatchObject({ dataID });
   });
 });

@@ -1,79 +1,102 @@
 import { z } from 'zod';
-import type { Files } from './engine/child.ts';
+import type { FileTemplates } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
-import { childName, type Scope } from './engine/scope.ts';
+import { managedResourceName, type RenderContext } from './engine/scope.ts';
 import { applicationCredential } from './parts/access/application-credential.ts';
-import { loggedIn, secretFor } from './parts/access/credential.ts';
-import { acceptedData, databaseFiles, databaseOf } from './parts/data/database.ts';
-import { databaseSecrets } from './parts/data/secret.ts';
-import { configFiles, sourceOf } from './parts/data/config.ts';
-import { releaseFor } from './parts/data/releases.ts';
-import type { Schema } from './parts/data/schema.ts';
-import { volume } from './parts/data/volume.ts';
-import { apiColumn, apiStatus, apiStatusOf, serviceUrl } from './parts/openstack/api.ts';
-import { catalogFiles, otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
-import { apiCertificate, certificateConditions } from './parts/tls/api-certificate.ts';
-import { portsOf } from './parts/tls/api-tls.ts';
-import { extraConfig } from './parts/openstack/extra-config.ts';
-import { authtokenSection, missingIdentity, servicePassword } from './parts/openstack/identity.ts';
-import { cacheSection, commonSections, databaseSection, osloConfig } from './parts/openstack/oslo.ts';
-import { catalogStep, cleanUpFor, databaseStep, onSchema, schemaStep } from './parts/openstack/steps.ts';
-import { ingressPolicy } from './parts/pods/network-policy.ts';
-import { directPod, imageFor, type Mount } from './parts/pods/pod-spec.ts';
-import { bin, configMounts } from './parts/pods/program.ts';
-import { service } from './parts/pods/service.ts';
-import { uwsgiFiles, uwsgiProgram } from './parts/pods/uwsgi.ts';
-import { deployment } from './parts/pods/workload.ts';
-import { databaseRules, serviceFields, serviceUses, storage, storageRules, text } from './parts/spec.ts';
+import { withCredentialRotation, credentialSecret } from './parts/access/credential.ts';
+import { checkpointPatchForAcceptedData, databaseSqlFiles, getServiceDatabase } from './parts/data/database.ts';
+import { databasePasswordSecrets } from './parts/data/secret.ts';
+import { configSecret, configSourceDigest } from './parts/data/config.ts';
+import { desiredRelease } from './parts/data/releases.ts';
+import type { SchemaMigrationOptions } from './parts/data/schema.ts';
+import { deploymentVolume } from './parts/data/volume.ts';
+import { apiEndpointColumn, apiStatusFields, buildApiStatus, ownServiceUrl } from './parts/openstack/api.ts';
+import { catalogJobFiles, onKeystoneDataReplaced, type CatalogEntry } from './parts/openstack/catalog.ts';
+import { apiCertificateResources, certificateExpiryConditions } from './parts/tls/api-certificate.ts';
+import { apiPortsForTlsMode } from './parts/tls/api-tls.ts';
+import { extraConfigField } from './parts/openstack/extra-config.ts';
+import { keystoneAuthtokenSection, checkKeystoneExists, servicePasswordSecret } from './parts/openstack/identity.ts';
+import {
+  cacheConfigSection,
+  commonOsloSections,
+  databaseConfigSection,
+  renderOsloConfig,
+} from './parts/openstack/oslo.ts';
+import {
+  catalogRegistrationStep,
+  serviceCleanUpJobs,
+  databaseCreationStep,
+  withContractMigration,
+  schemaMigrationStep,
+} from './parts/openstack/steps.ts';
+import { ingressNetworkPolicy } from './parts/pods/network-policy.ts';
+import { restrictedPodSpec, imageFor, type ContainerMount } from './parts/pods/pod-spec.ts';
+import { kollaVenvBinary, configFileMounts } from './parts/pods/program.ts';
+import { serviceResource } from './parts/pods/service.ts';
+import { uwsgiConfigFiles, uwsgiContainerOptions } from './parts/pods/uwsgi.ts';
+import { deploymentResource } from './parts/pods/workload.ts';
+import {
+  databaseServiceRules,
+  commonServiceFields,
+  commonServiceDependencies,
+  storageField,
+  storageRules,
+  patternStringField,
+} from './parts/spec.ts';
 
 const spec = z.strictObject({
-  ...serviceFields,
+  ...commonServiceFields,
   storageType: z
     .enum(['pvc', 'ceph', 'swift'])
     .default('pvc')
     .describe(
       'Storage backend for images. The only supported value is pvc, which stores the images on one PersistentVolumeClaim and limits Glance to one replica. Defaults to pvc.',
     ),
-  storage,
-  cephPoolName: text(
+  storage: storageField,
+  cephPoolName: patternStringField(
     64,
     /^[A-Za-z0-9][A-Za-z0-9._-]*$/,
     'cephPoolName must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as images',
   )
     .optional()
     .describe('Name of the Ceph pool for images. Not supported yet, and must not be set.'),
-  extraConfig: extraConfig(['glance-api.conf']),
+  extraConfig: extraConfigField(['glance-api.conf']),
 });
 
 type Spec = z.output<typeof spec>;
 
-const user = 42415;
+const serviceUid = 42415;
 const port = 9292;
 
-const image = (scope: Scope<Spec>): string => imageFor(scope, 'glance-api');
+const image = (scope: RenderContext<Spec>): string => imageFor(scope, 'glance-api');
 
-const entry: CatalogEntry<Spec> = { type: 'image', name: 'glance', roles: ['service'], url: endpoint };
+const catalogEntry: CatalogEntry<Spec> = { type: 'image', name: 'glance', roles: ['service'], url: internalEndpoint };
 
 /**
  * In Glance 33.0.0 (2026.2), `glance-status` always exits with 255: it reads the option `enabled_backends` without
  * importing the module that registers it. With that module imported, all checks run.
  */
-function statusCommand(release: string): readonly string[] {
-  if (release !== '2026.2') return [bin('glance-status')];
+function glanceStatusCommand(release: string): readonly string[] {
+  if (release !== '2026.2') return [kollaVenvBinary('glance-status')];
   return [
-    bin('python3'),
+    kollaVenvBinary('python3'),
     '-c',
     'import sys, glance.common.config, glance.cmd.status as status; sys.exit(status.main())',
   ];
 }
 
-const schema: Schema<Spec> = {
+const schemaMigration: SchemaMigrationOptions<Spec> = {
   image,
-  status: (scope) => [...statusCommand(releaseFor(scope)), '--config-file', conf],
-  program: (scope, phase) => ({
-    user,
-    command: [bin('glance-manage'), '--config-file', conf, ...(phase === undefined ? ['db_sync'] : ['db', phase])],
-    mounts: mounts(scope),
+  statusCommand: (scope) => [...glanceStatusCommand(desiredRelease(scope)), '--config-file', configPath],
+  container: (scope, phase) => ({
+    user: serviceUid,
+    command: [
+      kollaVenvBinary('glance-manage'),
+      '--config-file',
+      configPath,
+      ...(phase === undefined ? ['db_sync'] : ['db', phase]),
+    ],
+    mounts: serviceMounts(scope),
   }),
 };
 
@@ -82,12 +105,12 @@ export const glance = defineKind(
   {
     kind: 'Glance',
     plural: 'glances',
-    about: 'Glance deploys the OpenStack Image service, which stores the disk images that instances boot from.',
+    description: 'Glance deploys the OpenStack Image service, which stores the disk images that instances boot from.',
     spec,
-    status: z.object(apiStatus),
-    columns: [apiColumn],
+    status: z.object(apiStatusFields),
+    columns: [apiEndpointColumn],
     rules: [
-      ...databaseRules,
+      ...databaseServiceRules,
       {
         rule: "self.storageType == 'pvc'",
         message: 'storageType must be pvc, because ceph and swift are not supported yet',
@@ -106,81 +129,95 @@ export const glance = defineKind(
   },
   {
     version: 1,
-    scales: 'api',
-    api: { port, transfers: true },
-    recordOn: 'db-password',
-    uses: serviceUses,
+    scaleTarget: 'api',
+    api: { port, hasLongTransfers: true },
+    checkpointSecret: 'db-password',
+    dependencies: commonServiceDependencies,
     steps: {
       SecretsReady: {
-        about: 'The Secrets that contain the passwords and configuration files of the service exist.',
-        apply: [
-          ingressPolicy<Spec>(),
-          ...databaseSecrets<Spec>(),
-          servicePassword<Spec>(),
-          secretFor(applicationCredential),
-          ...apiCertificate('api'),
-          configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
+        description: 'The Secrets that contain the passwords and configuration files of the service exist.',
+        resources: [
+          ingressNetworkPolicy<Spec>(),
+          ...databasePasswordSecrets<Spec>(),
+          servicePasswordSecret<Spec>(),
+          credentialSecret(applicationCredential),
+          ...apiCertificateResources('api'),
+          configSecret<Spec>({ id: 'config', files: renderConfigFiles, blocker: checkKeystoneExists }),
         ],
       },
-      DBCreated: databaseStep<Spec>(),
-      DBSynced: schemaStep<Spec>(schema),
+      DBCreated: databaseCreationStep<Spec>(),
+      DBSynced: schemaMigrationStep<Spec>(schemaMigration),
       Deployed: {
-        about: 'The Glance API is running and ready, and its image volume is bound.',
-        needs: ['database', 'cache', 'identity'],
-        apply: loggedIn<Spec>(
+        description: 'The Glance API is running and ready, and its image volume is bound.',
+        dependsOn: ['database', 'cache', 'identity'],
+        resources: withCredentialRotation<Spec>(
           [applicationCredential],
-          onSchema(schema, [
-            volume<Spec>({ id: 'images', component: 'api', storage: (cr) => cr.storage, keeps: 'images' }),
-            service<Spec>({ id: 'api-service', suffix: 'api', to: 'api', ports: ({ cr }) => portsOf(cr.spec, port) }),
-            deployment<Spec>({
+          withContractMigration(schemaMigration, [
+            deploymentVolume<Spec>({
+              id: 'images',
+              component: 'api',
+              storage: (cr) => cr.storage,
+              contentDescription: 'images',
+            }),
+            serviceResource<Spec>({
+              id: 'api-service',
+              suffix: 'api',
+              workloadId: 'api',
+              ports: ({ cr }) => apiPortsForTlsMode(cr.spec, port),
+            }),
+            deploymentResource<Spec>({
               id: 'api',
               replicas: (cr) => cr.replicas,
               image,
               // Two Pods cannot have the volume at once.
               strategy: 'Recreate',
-              config: (scope) => sourceOf(scope, files, 'glance-api.conf', 'uwsgi.ini'),
+              config: (scope) => configSourceDigest(scope, renderConfigFiles, 'glance-api.conf', 'uwsgi.ini'),
               pod: (scope) => {
-                const server = uwsgiProgram(scope, { directory: '/etc/glance', port, answers: { up: '/healthcheck' } });
-                return directPod(scope, {
+                const server = uwsgiContainerOptions(scope, {
+                  directory: '/etc/glance',
+                  port,
+                  healthPaths: { startupPath: '/healthcheck' },
+                });
+                return restrictedPodSpec(scope, {
                   name: 'glance',
                   image: image(scope),
-                  user,
+                  user: serviceUid,
                   ...server,
                   mounts: [
-                    ...mounts(scope),
+                    ...serviceMounts(scope),
                     ...server.mounts,
-                    { at: '/var/lib/glance', claim: childName(scope, 'images') },
+                    { path: '/var/lib/glance', claim: managedResourceName(scope, 'images') },
                   ],
-                  placement: scope.cr.spec,
+                  scheduling: scope.cr.spec,
                 });
               },
             }),
           ]),
         ),
       },
-      Bootstrapped: catalogStep<Spec>(entry),
+      Bootstrapped: catalogRegistrationStep<Spec>(catalogEntry),
     },
-    cleanUp: cleanUpFor<Spec>(),
-    rebase: [acceptedData, otherCatalog],
-    conditions: certificateConditions,
-    status: (scope) => apiStatusOf(scope, endpoint(scope)),
+    cleanUp: serviceCleanUpJobs<Spec>(),
+    onDataReplaced: [checkpointPatchForAcceptedData, onKeystoneDataReplaced],
+    conditions: certificateExpiryConditions,
+    status: (scope) => buildApiStatus(scope, internalEndpoint(scope)),
   },
 );
 
-const conf = '/etc/glance/glance-api.conf';
+const configPath = '/etc/glance/glance-api.conf';
 
-function endpoint(scope: Scope<Spec>): string {
-  return serviceUrl(scope, 'api', port);
+function internalEndpoint(scope: RenderContext<Spec>): string {
+  return ownServiceUrl(scope, 'api', port);
 }
 
-function mounts(scope: Scope<Spec>): Mount[] {
-  return configMounts(scope, { [conf]: 'glance-api.conf' });
+function serviceMounts(scope: RenderContext<Spec>): ContainerMount[] {
+  return configFileMounts(scope, { [configPath]: 'glance-api.conf' });
 }
 
-function files(scope: Scope<Spec>): Files {
-  const database = databaseOf(scope);
+function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
+  const database = getServiceDatabase(scope);
   return {
-    'glance-api.conf': osloConfig('glance-api.conf', scope.cr.spec.extraConfig, {
+    'glance-api.conf': renderOsloConfig('glance-api.conf', scope.cr.spec.extraConfig, {
       DEFAULT: {
         use_stderr: true,
         enabled_backends: 'file:file',
@@ -193,14 +230,19 @@ function files(scope: Scope<Spec>): Files {
       os_glance_staging_store: { filesystem_store_datadir: '/var/lib/glance/staging' },
       paste_deploy: { flavor: 'keystone' },
       // Under uwsgi it does not find out by itself, and its tasks begin programs of Python.
-      wsgi: { python_interpreter: bin('python3') },
-      database: databaseSection(database),
-      cache: cacheSection(scope),
-      keystone_authtoken: authtokenSection(scope, entry.name, entry.type),
-      ...commonSections,
+      wsgi: { python_interpreter: kollaVenvBinary('python3') },
+      database: databaseConfigSection(database),
+      cache: cacheConfigSection(scope),
+      keystone_authtoken: keystoneAuthtokenSection(scope, catalogEntry.name, catalogEntry.type),
+      ...commonOsloSections,
     }),
-    ...uwsgiFiles(scope, { module: 'glance.wsgi.api:application', port, conf, transfers: true }),
-    ...catalogFiles(scope, entry),
-    ...databaseFiles(database),
+    ...uwsgiConfigFiles(scope, {
+      module: 'glance.wsgi.api:application',
+      port,
+      conf: configPath,
+      handlesLargeTransfers: true,
+    }),
+    ...catalogJobFiles(scope, catalogEntry),
+    ...databaseSqlFiles(database),
   };
 }

@@ -1,5 +1,5 @@
 import { barbican } from './barbican.ts';
-import type { Kind } from './engine/kind.ts';
+import type { KindDefinition } from './engine/kind.ts';
 import { glance } from './glance.ts';
 import { keystone } from './keystone.ts';
 import { mariadb } from './mariadb.ts';
@@ -12,7 +12,7 @@ import { placement } from './placement.ts';
 import { rabbitmq } from './rabbitmq.ts';
 
 /** Every kind there is. A new one is one file and one line here. */
-export const kinds: readonly Kind[] = [
+export const kinds: readonly KindDefinition[] = [
   mariadb,
   rabbitmq,
   memcached,

@@ -1,37 +1,37 @@
 import type { V1PodTemplateSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
-import { digest, live, mariadbSaying, scopeWith } from '../../test/support/scope.ts';
+import { digest, buildLiveObject, readyMariaDbWithStatus, createRenderContext } from '../../test/support/scope.ts';
 import { Builtin } from '../kube/object.ts';
-import type { Child } from './engine/child.ts';
-import { fill, type Text } from './engine/text.ts';
-import { keystone, keysToKeep } from './keystone.ts';
+import type { ManagedResource } from './engine/child.ts';
+import { renderTemplate, type SecretTemplate } from './engine/text.ts';
+import { keystone, requiredFernetKeyCount } from './keystone.ts';
 
-const child = (id: string): Child<unknown> => {
-  const found = keystone.children.find((each) => each.id === id);
+const managedResource = (id: string): ManagedResource<unknown> => {
+  const found = keystone.managedResources.find((item) => item.id === id);
   if (found === undefined) throw new Error(`no child ${id}`);
   return found;
 };
 
 const passwords = ['db-password', 'admin-password'].map((id) =>
-  live(Builtin.Secret, `a-${id}`, { digests: { password: digest(id) } }),
+  buildLiveObject(Builtin.Secret, `a-${id}`, { digests: { password: digest(id) } }),
 );
 
-const scope = (spec: object = {}, more: Parameters<typeof scopeWith>[0] = {}) =>
-  scopeWith<unknown>({
+const scope = (spec: object = {}, overrides: Parameters<typeof createRenderContext>[0] = {}) =>
+  createRenderContext<unknown>({
     spec: keystone.declaration.spec.parse(spec),
     objects: passwords,
-    peers: { database: mariadbSaying({ dataID: 'd1' }) },
-    ...more,
+    dependencies: { database: readyMariaDbWithStatus({ dataID: 'd1' }) },
+    ...overrides,
   });
 
 /** keystone.conf as section → option → value; the password is `pw`. */
-function configuration(spec: object): Record<string, Record<string, string>> {
-  const { due } = child('config').look(scope(spec));
-  if (due?.verb !== 'create') throw new Error('the configuration is not written');
-  const text = fill(due.files?.['keystone.conf'] as Text, () => 'pw');
+function renderConfig(spec: object): Record<string, Record<string, string>> {
+  const { action } = managedResource('config').observe(scope(spec));
+  if (action?.verb !== 'create') throw new Error('the configuration is not written');
+  const text = renderTemplate(action.files?.['keystone.conf'] as SecretTemplate, () => 'pw');
   const sections: Record<string, Record<string, string>> = {};
   let section = '';
-  for (const line of text.split('\n').filter((each) => each !== '')) {
+  for (const line of text.split('\n').filter((item) => item !== '')) {
     if (line.startsWith('[')) sections[(section = line.slice(1, -1))] = {};
     else (sections[section] ?? {})[line.split(' = ')[0] ?? ''] = line.slice(line.indexOf(' = ') + 3);
   }
@@ -39,27 +39,27 @@ function configuration(spec: object): Record<string, Record<string, string>> {
 }
 
 const file = 'keystone.conf' as const;
-const extra = (section: string, key: string, value: string) => ({ file, section, key, value });
+const configOption = (section: string, key: string, value: string) => ({ file, section, key, value });
 
 describe('the configuration of Keystone', () => {
   // detects-mutation: keystone-without-database
   it('speaks to its own database with its own user', () => {
-    expect(configuration({})['database']?.['connection']).toBe(
+    expect(renderConfig({})['database']?.['connection']).toBe(
       'mysql+pymysql://a__keystone:pw@mariadb.ns.svc:3306/a__keystone?ssl_ca=/etc/openstack/database.crt',
     );
   });
 
   it('has what the user set over what is rendered, in old and in new sections', () => {
-    const found = configuration({
+    const config = renderConfig({
       extraConfig: [
-        extra('DEFAULT', 'debug', 'true'),
-        extra('cache', 'enabled', 'false'),
-        extra('cors', 'max_age', '$x'),
+        configOption('DEFAULT', 'debug', 'true'),
+        configOption('cache', 'enabled', 'false'),
+        configOption('cors', 'max_age', '$x'),
       ],
     });
-    expect(found['DEFAULT']).toMatchObject({ use_stderr: 'true', debug: 'true' });
-    expect(found['cache']).toMatchObject({ enabled: 'false', backend: 'oslo_cache.memcache_pool' });
-    expect(found['cors']).toEqual({ max_age: '$$x' });
+    expect(config['DEFAULT']).toMatchObject({ use_stderr: 'true', debug: 'true' });
+    expect(config['cache']).toMatchObject({ enabled: 'false', backend: 'oslo_cache.memcache_pool' });
+    expect(config['cors']).toEqual({ max_age: '$$x' });
   });
 
   it.each(['constructor', 'toString', 'hasOwnProperty', 'valueOf'])(
@@ -68,7 +68,9 @@ describe('the configuration of Keystone', () => {
       const keys = Object.keys;
       try {
         expect(
-          configuration({ extraConfig: [extra(section, 'keys', 'x'), extra(section, 'name', 'y')] })[section],
+          renderConfig({ extraConfig: [configOption(section, 'keys', 'x'), configOption(section, 'name', 'y')] })[
+            section
+          ],
         ).toEqual({
           keys: 'x',
           name: 'y',
@@ -87,12 +89,12 @@ describe('the keys of Keystone', () => {
     { section: 'fernet_tokens', secret: 'a-fernet-keys' },
     { section: 'credential', secret: 'a-credential-keys' },
   ])('of $section lie where keystone.conf says, the same for each Pod that opens one', ({ section, secret }) => {
-    const at = configuration({})[section]?.['key_repository'];
+    const keyRepository = renderConfig({})[section]?.['key_repository'];
     for (const id of ['api', 'bootstrap']) {
-      const { due } = child(id).look(scope());
-      if (due?.verb !== 'create') throw new Error(`${id} is not made`);
-      const { containers, volumes } = (due.object['spec'] as { template: V1PodTemplateSpec }).template.spec ?? {};
-      const mount = containers?.[0]?.volumeMounts?.find(({ mountPath }) => mountPath === at);
+      const { action } = managedResource(id).observe(scope());
+      if (action?.verb !== 'create') throw new Error(`${id} is not made`);
+      const { containers, volumes } = (action.object['spec'] as { template: V1PodTemplateSpec }).template.spec ?? {};
+      const mount = containers?.[0]?.volumeMounts?.find(({ mountPath }) => mountPath === keyRepository);
       const volume = volumes?.find(({ name }) => name === mount?.name);
       expect({ id, secret: volume?.secret?.secretName }).toEqual({ id, secret });
     }
@@ -108,33 +110,41 @@ describe('keysToKeep', () => {
   ])(
     'keeps $keys where they rotate every $hours h, so that no token of three days outlives its key',
     ({ hours, keys }) => {
-      expect(keysToKeep({ fernetKeyRotationInterval: hours, extraConfig: [] })).toBe(keys);
+      expect(requiredFernetKeyCount({ fernetKeyRotationInterval: hours, extraConfig: [] })).toBe(keys);
       // The staged key, the primary, and every one that was primary in the life of a token.
       expect((keys - 2) * hours).toBeGreaterThanOrEqual(72);
     },
   );
 
   it.each([
-    { what: 'tokens live for a week', set: [extra('token', 'expiration', '604800')], keys: 11 },
-    { what: 'they do, in other capitals', set: [extra('Token', 'expiration', '604800')], keys: 11 },
-    { what: 'services may fetch them for a week', set: [extra('token', 'allow_expired_window', '604800')], keys: 10 },
-    { what: 'tokens live for an hour, for older ones are about', set: [extra('token', 'expiration', '3600')], keys: 5 },
-    { what: 'something else expires', set: [extra('receipt', 'expiration', '604800')], keys: 5 },
-  ])('keeps $keys for a day each where $what', ({ set, keys }) => {
-    const spec = { fernetKeyRotationInterval: 24, extraConfig: set };
-    expect(keysToKeep(spec)).toBe(keys);
-    expect(configuration({ extraConfig: set })['fernet_tokens']?.['max_active_keys']).toBe(String(keys));
+    { what: 'tokens live for a week', options: [configOption('token', 'expiration', '604800')], keys: 11 },
+    { what: 'they do, in other capitals', options: [configOption('Token', 'expiration', '604800')], keys: 11 },
+    {
+      what: 'services may fetch them for a week',
+      options: [configOption('token', 'allow_expired_window', '604800')],
+      keys: 10,
+    },
+    {
+      what: 'tokens live for an hour, for older ones are about',
+      options: [configOption('token', 'expiration', '3600')],
+      keys: 5,
+    },
+    { what: 'something else expires', options: [configOption('receipt', 'expiration', '604800')], keys: 5 },
+  ])('keeps $keys for a day each where $what', ({ options, keys }) => {
+    const spec = { fernetKeyRotationInterval: 24, extraConfig: options };
+    expect(requiredFernetKeyCount(spec)).toBe(keys);
+    expect(renderConfig({ extraConfig: options })['fernet_tokens']?.['max_active_keys']).toBe(String(keys));
   });
 });
 
 describe('what a Job of Keystone stands for', () => {
-  const keyOf = (id: string, spec: object = {}, more: Parameters<typeof scopeWith>[0] = {}) =>
-    JSON.parse(child(id).look(scope(spec, more)).key ?? '{}') as object;
+  const jobInputs = (id: string, spec: object = {}, overrides: Parameters<typeof createRenderContext>[0] = {}) =>
+    JSON.parse(managedResource(id).observe(scope(spec, overrides)).jobInputs ?? '{}') as object;
 
   it('is image and data for db-sync, and no image for bootstrap', () => {
     const image = 'quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble';
-    expect(keyOf('db-sync')).toEqual({ image, database: 'd1' });
-    expect(keyOf('bootstrap')).toEqual({
+    expect(jobInputs('db-sync')).toEqual({ image, database: 'd1' });
+    expect(jobInputs('bootstrap')).toEqual({
       database: 'd1',
       password: digest('admin-password'),
       region: 'RegionOne',
@@ -143,18 +153,19 @@ describe('what a Job of Keystone stands for', () => {
   });
 
   it('does not change with what only Pods care for', () => {
-    const other = {
+    const podOnlySettings = {
       replicas: 3,
       resources: { requests: { cpu: '1' } },
       nodeSelector: { a: 'b' },
-      extraConfig: [extra('DEFAULT', 'debug', 'true')],
+      extraConfig: [configOption('DEFAULT', 'debug', 'true')],
     };
-    for (const id of ['db-create', 'db-sync', 'bootstrap']) expect(keyOf(id, other)).toEqual(keyOf(id));
+    for (const id of ['db-create', 'db-sync', 'bootstrap'])
+      expect(jobInputs(id, podOnlySettings)).toEqual(jobInputs(id));
   });
 
   it('refuses another release before any Job of it runs', () => {
-    expect(child('db-sync').look(scope({ image: 'keystone:2024.1' }))).toMatchObject({
-      is: 'blocked',
+    expect(managedResource('db-sync').observe(scope({ image: 'keystone:2024.1' }))).toMatchObject({
+      health: 'blocked',
       stalled: true,
       reason: 'IncompatibleRelease',
     });

@@ -1,88 +1,92 @@
 import { z } from 'zod';
 import { Builtin } from '../kube/object.ts';
-import type { Files } from './engine/child.ts';
+import type { FileTemplates } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
-import { childName, type Scope } from './engine/scope.ts';
-import { ini } from './engine/text.ts';
-import { accountFiles } from './parts/data/mariadb-accounts.ts';
-import { checkVersionScript } from './parts/data/mariadb-version.ts';
-import { neverOlder } from './parts/data/never-older.ts';
-import { roomAt } from './parts/data/room.ts';
-import { generated, password } from './parts/data/secret.ts';
-import { backedUp, backupMaxAgeHours } from './parts/data/backup.ts';
-import { configFiles, sourceOf } from './parts/data/config.ts';
-import { copiesOf, identityOfCopies, unlessOfCluster } from './parts/data/copies.ts';
+import { managedResourceName, type RenderContext } from './engine/scope.ts';
+import { iniTemplate } from './engine/text.ts';
+import { mariadbAccountFiles } from './parts/data/mariadb-accounts.ts';
+import { mariadbVersionCheckScript } from './parts/data/mariadb-version.ts';
+import { preventDowngrade } from './parts/data/never-older.ts';
+import { diskSpaceProbeScript } from './parts/data/room.ts';
+import { generatedSecret, passwordGenerator } from './parts/data/secret.ts';
+import { backedUpCondition, backupMaxAgeHoursField } from './parts/data/backup.ts';
+import { configSecret, configSourceDigest } from './parts/data/config.ts';
+import { replicatedVolumes, getReplicatedDataID, rejectStandaloneOnClusterData } from './parts/data/copies.ts';
 import {
-  galeraOptions,
-  galeraProxies,
+  galeraConfigSections,
+  galeraProxyResources,
   galeraSecrets,
-  isCluster,
-  member,
-  memberFiles,
-  memberMounts,
-  servedBy,
-  server,
+  isGaleraEnabled,
+  galeraMemberContainer,
+  galeraAgentFiles,
+  galeraMemberMounts,
+  selectMariadbServiceTarget,
+  mariadbStatefulSetOptions,
 } from './parts/data/galera.ts';
-import { certificateFiles, serverCertificate } from './parts/data/encryption.ts';
-import { claimToWaitFor, volumeOf } from './parts/data/volume.ts';
-import { ingressPolicy } from './parts/pods/network-policy.ts';
-import { apart, directPod, imageFor } from './parts/pods/pod-spec.ts';
-import { updatedAfterMigrations } from './parts/pods/migration.ts';
-import { service } from './parts/pods/service.ts';
-import { statefulSet } from './parts/pods/stateful-set.ts';
-import { oneOrSeveral } from './parts/several.ts';
+import { serverCertificateFiles, serverCertificateSecrets } from './parts/data/encryption.ts';
+import { findMissingClaim, singleReplicaVolume } from './parts/data/volume.ts';
+import { ingressNetworkPolicy } from './parts/pods/network-policy.ts';
+import { podAntiAffinityFor, restrictedPodSpec, imageFor } from './parts/pods/pod-spec.ts';
+import { deferUpdatesDuringMigrations } from './parts/pods/migration.ts';
+import { serviceResource } from './parts/pods/service.ts';
+import { statefulSetResource } from './parts/pods/stateful-set.ts';
+import { singleOrClusteredResource } from './parts/several.ts';
 import {
-  clusterRules,
-  deletionPolicy,
-  image,
-  networkPolicy,
-  placement,
-  release,
-  releaseRules,
-  replicas,
-  spread,
-  storage,
+  clusterReplicaRules,
+  deletionPolicyField,
+  imageField,
+  networkPolicyField,
+  schedulingFields,
+  releaseField,
+  releaseMatchesImageRules,
+  replicasField,
+  spreadField,
+  storageField,
   storageRules,
 } from './parts/spec.ts';
 
 const spec = z.strictObject({
-  replicas: replicas(5),
-  image,
-  release,
-  ...placement,
-  storage,
+  replicas: replicasField(5),
+  image: imageField,
+  release: releaseField,
+  ...schedulingFields,
+  storage: storageField,
   galeraEnabled: z
     .boolean()
     .default(false)
     .describe(
       'Whether to run MariaDB as a Galera cluster. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.',
     ),
-  spread,
-  backupMaxAgeHours,
-  networkPolicy,
-  deletionPolicy,
+  spread: spreadField,
+  backupMaxAgeHours: backupMaxAgeHoursField,
+  networkPolicy: networkPolicyField,
+  deletionPolicy: deletionPolicyField,
 });
 
 type Spec = z.output<typeof spec>;
 
-const user = 42434;
+const serviceUid = 42434;
 
-const volume = {
+const dataVolumeOptions = {
   id: 'data',
   component: 'server',
-  set: server,
-  of: (scope: Scope<Spec>) => scope.name,
+  statefulSet: mariadbStatefulSetOptions,
+  statefulSetName: (scope: RenderContext<Spec>) => scope.name,
   replicas: (cr: Spec) => cr.replicas,
   storage: (cr: Spec) => cr.storage,
 };
-const data = oneOrSeveral(volumeOf<Spec>({ ...volume, isIdentity: true }), copiesOf<Spec>(volume), isCluster);
+const dataVolumes = singleOrClusteredResource(
+  singleReplicaVolume<Spec>({ ...dataVolumeOptions, definesDataID: true }),
+  replicatedVolumes<Spec>(dataVolumeOptions),
+  isGaleraEnabled,
+);
 
 /** MariaDB: one server with one volume, or a Galera cluster of several. Everything that holds data in a cloud is in here. */
 export const mariadb = defineKind(
   {
     kind: 'MariaDB',
     plural: 'mariadbs',
-    about: 'MariaDB deploys the SQL database for the OpenStack services, as a single server or a Galera cluster.',
+    description: 'MariaDB deploys the SQL database for the OpenStack services, as a single server or a Galera cluster.',
     spec,
     status: z.object({
       dataID: z
@@ -100,139 +104,159 @@ export const mariadb = defineKind(
           'Most recent value of the openstack.k8s.io/accept-data annotation that the operator processed. An administrator sets this annotation to confirm replaced or restored data.',
         ),
     }),
-    rules: [...releaseRules, ...clusterRules('galeraEnabled', 'a Galera cluster'), ...storageRules],
+    rules: [...releaseMatchesImageRules, ...clusterReplicaRules('galeraEnabled', 'a Galera cluster'), ...storageRules],
   },
   {
     version: 1,
-    scales: 'server',
-    recordOn: 'root-password',
-    reached: { users: [3306] },
+    scaleTarget: 'server',
+    checkpointSecret: 'root-password',
+    allowFrom: { dependents: [3306] },
     steps: {
       SecretsReady: {
-        about: 'The Secrets that contain the root password, the TLS certificate and the configuration exist.',
-        apply: [
-          ingressPolicy<Spec>(),
-          generated<Spec>({
+        description: 'The Secrets that contain the root password, the TLS certificate and the configuration exist.',
+        resources: [
+          ingressNetworkPolicy<Spec>(),
+          generatedSecret<Spec>({
             id: 'root-password',
-            keys: { password: password(32) },
-            rotate: { as: 'root-password' },
-            irreplaceable: (scope) => {
+            keys: { password: passwordGenerator(32) },
+            rotate: { target: 'root-password' },
+            findDependentData: (scope) => {
               // One that is somebody else's holds nothing of ours, and is told as that.
-              const isOurs = (at: number): boolean =>
-                claimToWaitFor(scope, scope.name, 'server', { from: at, to: at + 1 }) === undefined;
-              const found = [0, ...Array(scope.cr.spec.replicas).keys()].find(isOurs);
-              const name = `data-${scope.name}-${found}`;
-              return found === undefined
+              const hasOwnedClaim = (ordinal: number): boolean =>
+                findMissingClaim(scope, scope.name, 'server', { from: ordinal, to: ordinal + 1 }) === undefined;
+              const ownedOrdinal = [0, ...Array(scope.cr.spec.replicas).keys()].find(hasOwnedClaim);
+              const name = `data-${scope.name}-${ownedOrdinal}`;
+              return ownedOrdinal === undefined
                 ? undefined
                 : `the database on PersistentVolumeClaim/${name} was initialized with the root password from that Secret`;
             },
           }),
-          ...serverCertificate<Spec>(),
-          configFiles<Spec>({ id: 'config', files }),
+          ...serverCertificateSecrets<Spec>(),
+          configSecret<Spec>({ id: 'config', files: renderConfigFiles }),
           ...galeraSecrets,
         ],
       },
       Deployed: {
-        about: 'MariaDB is running and responds to queries, and its data volumes are bound.',
-        apply: [
-          service<Spec>({
+        description: 'MariaDB is running and responds to queries, and its data volumes are bound.',
+        resources: [
+          serviceResource<Spec>({
             id: 'service',
             suffix: '',
-            to: servedBy,
+            workloadId: selectMariadbServiceTarget,
             ports: { mysql: 3306 },
             headless: true,
             // A proxy on a lost node would be tried first for as long as its Pod is there.
-            onlyReady: (scope) => servedBy(scope) === 'proxy',
+            publishesOnlyReady: (scope) => selectMariadbServiceTarget(scope) === 'proxy',
           }),
-          neverOlder(
-            updatedAfterMigrations(
-              statefulSet<Spec>({
+          preventDowngrade(
+            deferUpdatesDuringMigrations(
+              statefulSetResource<Spec>({
                 id: 'server',
                 suffix: '',
-                service: (scope) => (isCluster(scope.cr.spec) ? childName(scope, 'members') : scope.name),
+                service: (scope) =>
+                  isGaleraEnabled(scope.cr.spec) ? managedResourceName(scope, 'members') : scope.name,
                 replicas: (cr) => cr.replicas,
-                areMembers: isCluster,
-                unless: (scope) =>
-                  isCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume, 'galeraEnabled: true'),
+                isQuorumCluster: isGaleraEnabled,
+                blockedBy: (scope) =>
+                  isGaleraEnabled(scope.cr.spec)
+                    ? undefined
+                    : rejectStandaloneOnClusterData(scope, dataVolumeOptions, 'galeraEnabled: true'),
                 image: (scope) => imageFor(scope, 'mariadb-server'),
                 storage: (cr) => cr.storage,
-                config: (scope) => sourceOf(scope, files),
+                config: (scope) => configSourceDigest(scope, renderConfigFiles),
                 pod: (scope) => ({
-                  ...(isCluster(scope.cr.spec) ? apart(scope, 'server', scope.cr.spec.spread) : {}),
-                  ...directPod(scope, {
+                  ...(isGaleraEnabled(scope.cr.spec) ? podAntiAffinityFor(scope, 'server', scope.cr.spec.spread) : {}),
+                  ...restrictedPodSpec(scope, {
                     name: 'mariadb',
                     image: imageFor(scope, 'mariadb-server'),
-                    user,
+                    user: serviceUid,
                     command: ['bash', '-c', 'bash /etc/mariadb/check-version.sh && exec bash /etc/mariadb/start.sh'],
                     ports: { mysql: 3306 },
                     mounts: [
-                      { at: '/etc/mariadb', secret: childName(scope, 'config') },
-                      { at: '/var/lib/mysql', volume: 'data' },
-                      { at: '/run/mysqld', empty: true },
-                      { at: '/tmp', empty: true },
-                      ...(isCluster(scope.cr.spec) ? memberMounts(scope) : []),
+                      { path: '/etc/mariadb', secret: managedResourceName(scope, 'config') },
+                      { path: '/var/lib/mysql', volume: 'data' },
+                      { path: '/run/mysqld', empty: true },
+                      { path: '/tmp', empty: true },
+                      ...(isGaleraEnabled(scope.cr.spec) ? galeraMemberMounts(scope) : []),
                     ],
-                    startup: { exec: { command: query }, periodSeconds: 1, failureThreshold: 300, timeoutSeconds: 5 },
+                    startup: {
+                      exec: { command: testQueryCommand },
+                      periodSeconds: 1,
+                      failureThreshold: 300,
+                      timeoutSeconds: 5,
+                    },
                     readiness: {
-                      exec: { command: isWell },
+                      exec: { command: readinessCommand },
                       periodSeconds: 5,
                       timeoutSeconds: 5,
                     },
-                    liveness: { exec: { command: ping }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 },
-                    grace: 60,
+                    liveness: {
+                      exec: { command: pingCommand },
+                      periodSeconds: 10,
+                      failureThreshold: 6,
+                      timeoutSeconds: 5,
+                    },
+                    gracePeriodSeconds: 60,
                     requests: { cpu: '200m', memory: '384Mi' },
-                    placement: scope.cr.spec,
-                    ...(isCluster(scope.cr.spec) ? member(scope) : {}),
+                    scheduling: scope.cr.spec,
+                    ...(isGaleraEnabled(scope.cr.spec) ? galeraMemberContainer(scope) : {}),
                   }),
                 }),
               }),
             ),
             { image: (scope) => imageFor(scope, 'mariadb-server') },
           ),
-          data,
-          ...galeraProxies,
+          dataVolumes,
+          ...galeraProxyResources,
         ],
       },
     },
-    conditions: (scope) => [backedUp(scope)],
+    conditions: (scope) => [backedUpCondition(scope)],
     status: (scope) => ({
-      ...dataID(scope),
-      ...(scope.record.handledRequests['acceptData'] === undefined
+      ...dataIDStatus(scope),
+      ...(scope.checkpoint.handledRequests['acceptData'] === undefined
         ? {}
-        : { acceptedData: scope.record.handledRequests['acceptData'] }),
+        : { acceptedData: scope.checkpoint.handledRequests['acceptData'] }),
     }),
   },
 );
 
 /** What is there now, also while nobody has accepted it yet: those who use it compare it with what they remember. */
-function dataID(scope: Scope<Spec>): { dataID?: string } {
-  const identity = isCluster(scope.cr.spec) ? identityOfCopies(scope, volume) : undefined;
-  if (identity !== undefined) return { dataID: identity };
-  const claim = scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name: claimOf(scope) });
-  const id = claim?.metadata.uid ?? scope.record.dataID;
-  return id === undefined ? {} : { dataID: id };
+function dataIDStatus(scope: RenderContext<Spec>): { dataIDStatus?: string } {
+  const identity = isGaleraEnabled(scope.cr.spec) ? getReplicatedDataID(scope, dataVolumeOptions) : undefined;
+  if (identity !== undefined) return { dataIDStatus: identity };
+  const claim = scope.lookup.get(Builtin.PersistentVolumeClaim, {
+    namespace: scope.namespace,
+    name: firstClaimName(scope),
+  });
+  const id = claim?.metadata.uid ?? scope.checkpoint.dataID;
+  return id === undefined ? {} : { dataIDStatus: id };
 }
 
 /** Runs a query, because `ping` also succeeds when access is denied. */
-const query = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--batch', '--execute', 'SELECT 1'];
+const testQueryCommand = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--batch', '--execute', 'SELECT 1'];
 
 /**
  * With room to write besides: a server with a full volume goes on answering. The query takes the place of the shell: a
  * probe that comes to no end is over only when nothing of it is left.
  */
-const isWell = ['sh', '-ec', `${roomAt('/var/lib/mysql')}exec ${query.slice(0, -1).join(' ')} 'SELECT 1'`];
+const readinessCommand = [
+  'sh',
+  '-ec',
+  `${diskSpaceProbeScript('/var/lib/mysql')}exec ${testQueryCommand.slice(0, -1).join(' ')} 'SELECT 1'`,
+];
 
 /** Succeeds as long as the server answers at all; a bare connection would be logged as aborted each time. */
-const ping = ['mariadb-admin', '--defaults-file=/etc/mariadb/local.cnf', 'ping'];
+const pingCommand = ['mariadb-admin', '--defaults-file=/etc/mariadb/local.cnf', 'ping'];
 
-function claimOf(scope: { readonly name: string }): string {
+function firstClaimName(scope: { readonly name: string }): string {
   return `data-${scope.name}-0`;
 }
 
-function files(scope: Scope<Spec>): Files {
-  const galera = isCluster(scope.cr.spec) ? galeraOptions() : undefined;
+function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
+  const galera = isGaleraEnabled(scope.cr.spec) ? galeraConfigSections() : undefined;
   return {
-    'my.cnf': ini({
+    'my.cnf': iniTemplate({
       ...galera,
       mariadbd: {
         datadir: '/var/lib/mysql/data',
@@ -253,11 +277,13 @@ function files(scope: Scope<Spec>): Files {
         ...galera?.['mariadbd'],
       },
     }),
-    ...accountFiles(scope),
-    ...certificateFiles(scope),
-    'check-version.sh': [checkVersionScript],
+    ...mariadbAccountFiles(scope),
+    ...serverCertificateFiles(scope),
+    'check-version.sh': [mariadbVersionCheckScript],
     'upgrade.sh': [upgradeScript],
-    ...(galera === undefined ? { 'start.sh': [startScript + upgradeBeside + begin] } : memberFiles),
+    ...(galera === undefined
+      ? { 'start.sh': [startScript + backgroundTasksScript + execServerScript] }
+      : galeraAgentFiles),
   };
 }
 
@@ -278,10 +304,10 @@ if [ ! -d /var/lib/mysql/data ]; then
 fi
 `;
 
-const begin = 'exec mariadbd --defaults-file=/etc/mariadb/my.cnf --init-file=/etc/mariadb/init.sql\n';
+const execServerScript = 'exec mariadbd --defaults-file=/etc/mariadb/my.cnf --init-file=/etc/mariadb/init.sql\n';
 
 /** The server, which takes the place of the shell, waits for no child: so the kernel takes away what has ended. */
-const upgradeBeside = `trap '' CHLD
+const backgroundTasksScript = `trap '' CHLD
 env --default-signal=CHLD bash /etc/mariadb/upgrade.sh &
 env --default-signal=CHLD bash /etc/mariadb/root-password.sh &
 `;

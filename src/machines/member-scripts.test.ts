@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { brokerFiles } from './parts/data/broker-cluster.ts';
-import { raftMember } from './parts/data/raft.ts';
+import { rabbitmqClusterFiles } from './parts/data/broker-cluster.ts';
+import { raftMemberContainer } from './parts/data/raft.ts';
 
 /**
  * The scripts by which brokers and databases of OVN begin, as they are, among tools that only answer: in every situation of
@@ -14,23 +14,25 @@ import { raftMember } from './parts/data/raft.ts';
 /** `new`: it answers, and knows no cluster yet. `silent`: its Pod is there. */
 const states = ['member', 'new', 'silent', 'gone'] as const;
 
-interface Situation {
-  readonly own: number;
+interface ClusterScenario {
+  readonly ordinal: number;
   readonly hasData: boolean;
   /** How many they are told to be. */
   readonly count: number;
-  readonly all: readonly (typeof states)[number][];
+  readonly memberStates: readonly (typeof states)[number][];
 }
 
-const pairs = states.flatMap((one) => states.map((other) => [one, other]));
-const situations: readonly Situation[] = [0, 1, 2].flatMap((own) =>
+const pairs = states.flatMap((first) => states.map((second) => [first, second]));
+const scenarios: readonly ClusterScenario[] = [0, 1, 2].flatMap((ordinal) =>
   [
     { hasData: false, count: 3 },
     { hasData: true, count: 2 },
-  ].flatMap((rest) => pairs.map((others) => ({ own, ...rest, all: others.toSpliced(own, 0, 'member') }))),
+  ].flatMap((rest) =>
+    pairs.map((others) => ({ ordinal, ...rest, memberStates: others.toSpliced(ordinal, 0, 'member') })),
+  ),
 );
 
-const common = `did() { echo "$*" >>deeds; }
+const shellPrelude = `did() { echo "$*" >>deeds; }
 is() { [[ $1 =~ x-([0-9]) ]] && [[ \${all[BASH_REMATCH[1]]:-gone} =~ $2 ]]; }
 getent() { ! is "$2" gone; }
 slept=0; sleep() { [ $((slept += 1)) -lt 2 ] || exit 0; }
@@ -38,7 +40,7 @@ kill() { :; }
 `;
 
 /** What a script does that cannot be taken back. */
-function deeds(script: string, { own, hasData, count, all }: Situation): string[] {
+function runScript(script: string, { ordinal, hasData, count, memberStates }: ClusterScenario): string[] {
   const root = mkdtempSync(join(tmpdir(), 'member-'));
   const files = {
     deeds: '',
@@ -49,26 +51,30 @@ function deeds(script: string, { own, hasData, count, all }: Situation): string[
     'etc/rabbitmq/cluster.conf': '',
     'tmp/nothing': '',
     [`var/lib/openvswitch/${hasData ? 'f.db' : 'nothing'}`]: '',
-    [`var/lib/rabbitmq/${hasData ? `mnesia/rabbit@x-${own}/schema` : 'nothing'}`]: '',
+    [`var/lib/rabbitmq/${hasData ? `mnesia/rabbit@x-${ordinal}/schema` : 'nothing'}`]: '',
   };
   try {
     for (const [name, text] of Object.entries(files)) {
       mkdirSync(dirname(join(root, name)), { recursive: true });
       writeFileSync(join(root, name), String(text));
     }
-    const here = script
+    const localScript = script
       .replaceAll(/\/(etc|var|tmp)\//g, './$1/')
       .replaceAll('exec 3<>', 'connect ')
       .replace(/^exec [^]*/m, 'wait $!');
-    execFileSync('bash', ['-ec', `HOSTNAME=x-${own} all=(${all.join(' ')})\n${common}${here}`], { cwd: root });
+    execFileSync(
+      'bash',
+      ['-ec', `HOSTNAME=x-${ordinal} all=(${memberStates.join(' ')})\n${shellPrelude}${localScript}`],
+      { cwd: root },
+    );
     return [...new Set(readFileSync(join(root, 'deeds'), 'utf8').split('\n'))].filter(Boolean).toSorted();
   } finally {
     rmSync(root, { recursive: true });
   }
 }
 
-const database = { id: 'x', port: 1, schema: 's', file: 'f', name: 'N', replicas: () => 3 };
-const raft = `ovsdb-tool() { [ "$1" != db-is-standalone ] && did "$1" && touch "$2"; }
+const database = { id: 'x', port: 1, schema: 's', filePrefix: 'f', name: 'N', replicas: () => 3 };
+const raftScript = `ovsdb-tool() { [ "$1" != db-is-standalone ] && did "$1" && touch "$2"; }
 ovsdb-client() {
   [[ $* = *dump* ]] || return 0
   if is "$*" member; then echo 1234,N; else is "$*" new && echo 00000000-0000-0000-0000-000000000000,N; fi
@@ -86,9 +92,9 @@ ovs-appctl() {
       cat <<<"$said";;
   esac
 }
-${raftMember(database).command.at(-1)}`;
+${raftMemberContainer(database).command.at(-1)}`;
 
-const broker = `connect() { [[ $1 = *127.0.0.1* ]] || is "$1" member; }
+const brokerScript = `connect() { [[ $1 = *127.0.0.1* ]] || is "$1" member; }
 rabbitmq-queues() { [ $2 != grow ] || did 'take queues'; }
 rabbitmqctl() {
   local said=$* running=
@@ -100,23 +106,23 @@ rabbitmqctl() {
       echo '"disk_nodes":[rabbit@x-0,rabbit@x-1,rabbit@x-2],"running_nodes":['"$running]";;
   esac
 }
-${brokerFiles()['start.sh']?.[0] as string}`;
+${rabbitmqClusterFiles()['start.sh']?.[0] as string}`;
 
 /** Of two that are to stay: the third leaves while both answer, and is forgotten only once its Pod is gone. */
-function shrinking({ own, all }: Situation): string[] {
-  if (own === 2) return all.every((state) => state === 'member') ? ['leave'] : [];
-  return all[2] === 'gone' ? ['forget 2'] : [];
+function expectedScaleDownActions({ ordinal, memberStates }: ClusterScenario): string[] {
+  if (ordinal === 2) return memberStates.every((state) => state === 'member') ? ['leave'] : [];
+  return memberStates[2] === 'gone' ? ['forget 2'] : [];
 }
 
 describe.each([
   {
     who: 'A database of OVN',
-    script: raft,
-    empty: (own: number, others: Situation['all']) => {
-      if (own > 0 || others.includes('member')) return [`forget ${own}`, 'join-cluster'];
+    script: raftScript,
+    expectedWithoutData: (ordinal: number, others: ClusterScenario['memberStates']) => {
+      if (ordinal > 0 || others.includes('member')) return [`forget ${ordinal}`, 'join-cluster'];
       return others.every((state) => state === 'new') ? ['create-cluster'] : [];
     },
-    planted: [
+    injectedBugs: [
       ['creates a second cluster while others are silent', '"; return 1; }', '"; }'],
       ['creates a cluster though it is not the first', '[ "$own" != 0 ] || is_known', 'is_known'],
       ['forgets a member that is only away', '[ "$1" -lt "$(count)" ] || getent', 'getent'],
@@ -125,28 +131,34 @@ describe.each([
   },
   {
     who: 'A broker',
-    script: broker,
-    empty: (own: number, others: Situation['all']) => [
-      ...(others.includes('member') ? [`forget ${own}`] : []),
+    script: brokerScript,
+    expectedWithoutData: (ordinal: number, others: ClusterScenario['memberStates']) => [
+      ...(others.includes('member') ? [`forget ${ordinal}`] : []),
       'take queues',
     ],
-    planted: [
+    injectedBugs: [
       ['forgets the wrong broker', '[ "$i" -ge "$1" ]', '[ "$i" -lt "$1" ]'],
       ['has itself forgotten though it has its data', '[ ! -d "$data" ] && [ $i', '[ $i'],
       ['forgets one that still takes its leave', 'getent hosts "$name-$i"', 'false'],
       ['leaves while another is away', ' && all_run;', ';'],
     ],
   },
-])('$who', ({ script, empty, planted }) => {
-  const right = (one: Situation) => (one.hasData ? shrinking(one) : empty(one.own, one.all.toSpliced(one.own, 1)));
+])('$who', ({ script, expectedWithoutData, injectedBugs }) => {
+  const expectedActions = (scenario: ClusterScenario) =>
+    scenario.hasData
+      ? expectedScaleDownActions(scenario)
+      : expectedWithoutData(scenario.ordinal, scenario.memberStates.toSpliced(scenario.ordinal, 1));
 
   it('begins, joins, forgets and leaves only where it may, and does so there', () => {
-    for (const one of situations) expect(deeds(script, one), JSON.stringify(one)).toEqual(right(one));
+    for (const scenario of scenarios)
+      expect(runScript(script, scenario), JSON.stringify(scenario)).toEqual(expectedActions(scenario));
   });
 
-  it.each(planted)('is found out if it %s', (_, was, is) => {
-    const wrong = script.replace(was, () => is);
-    expect(situations.some((one) => deeds(wrong, one).join() !== right(one).join())).toBe(true);
+  it.each(injectedBugs)('is found out if it %s', (_, original, replacement) => {
+    const buggyScript = script.replace(original, () => replacement);
+    expect(
+      scenarios.some((scenario) => runScript(buggyScript, scenario).join() !== expectedActions(scenario).join()),
+    ).toBe(true);
   });
 });
 
@@ -160,7 +172,7 @@ it.each([
 ovsdb-client() { case $1 in needs-conversion) echo yes;; get-schema-version) echo ${databaseVersion};; convert) did convert;; esac; }
 ovs-appctl() { echo 'Status: cluster member'; }
 `;
-    const situation = { own: 0, hasData: true, count: 3, all: ['member', 'member', 'member'] } as const;
-    expect(deeds(tools + raftMember(database).command.at(-1), situation)).toEqual(expected);
+    const scenario = { ordinal: 0, hasData: true, count: 3, memberStates: ['member', 'member', 'member'] } as const;
+    expect(runScript(tools + raftMemberContainer(database).command.at(-1), scenario)).toEqual(expected);
   },
 );

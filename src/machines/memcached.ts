@@ -1,10 +1,17 @@
 import { z } from 'zod';
 import { defineKind } from './engine/kind.ts';
-import { ingressPolicy } from './parts/pods/network-policy.ts';
-import { directPod, imageFor, little } from './parts/pods/pod-spec.ts';
-import { service } from './parts/pods/service.ts';
-import { deployment } from './parts/pods/workload.ts';
-import { deletionPolicy, image, networkPolicy, placement, release, releaseRules } from './parts/spec.ts';
+import { ingressNetworkPolicy } from './parts/pods/network-policy.ts';
+import { restrictedPodSpec, imageFor, minimalResourceRequests } from './parts/pods/pod-spec.ts';
+import { serviceResource } from './parts/pods/service.ts';
+import { deploymentResource } from './parts/pods/workload.ts';
+import {
+  deletionPolicyField,
+  imageField,
+  networkPolicyField,
+  schedulingFields,
+  releaseField,
+  releaseMatchesImageRules,
+} from './parts/spec.ts';
 
 const spec = z.strictObject({
   replicas: z
@@ -15,11 +22,11 @@ const spec = z.strictObject({
     .describe(
       'Number of Memcached Pods. Must be 0 or 1, because Memcached servers do not share their data. Defaults to 1.',
     ),
-  image,
-  release,
-  ...placement,
-  networkPolicy,
-  deletionPolicy,
+  image: imageField,
+  release: releaseField,
+  ...schedulingFields,
+  networkPolicy: networkPolicyField,
+  deletionPolicy: deletionPolicyField,
 });
 
 type Spec = z.output<typeof spec>;
@@ -29,10 +36,10 @@ export const memcached = defineKind(
   {
     kind: 'Memcached',
     plural: 'memcacheds',
-    about: 'Memcached deploys the cache that the OpenStack services use for authentication tokens.',
+    description: 'Memcached deploys the cache that the OpenStack services use for authentication tokens.',
     spec,
     rules: [
-      ...releaseRules,
+      ...releaseMatchesImageRules,
       {
         rule: '!has(self.replicas) || self.replicas <= 1',
         message: 'replicas must be 0 or 1, because multiple Memcached servers are not supported yet',
@@ -41,31 +48,31 @@ export const memcached = defineKind(
   },
   {
     version: 1,
-    scales: 'server',
-    reached: { users: [11211] },
+    scaleTarget: 'server',
+    allowFrom: { dependents: [11211] },
     steps: {
       Deployed: {
-        about: 'Memcached is running and accepts connections.',
-        apply: [
-          ingressPolicy<Spec>(),
-          service<Spec>({ id: 'service', suffix: '', to: 'server', ports: { memcached: 11211 } }),
-          deployment<Spec>({
+        description: 'Memcached is running and accepts connections.',
+        resources: [
+          ingressNetworkPolicy<Spec>(),
+          serviceResource<Spec>({ id: 'service', suffix: '', workloadId: 'server', ports: { memcached: 11211 } }),
+          deploymentResource<Spec>({
             id: 'server',
             suffix: '',
             replicas: (cr) => cr.replicas,
             image: (scope) => imageFor(scope, 'memcached'),
             pod: (scope) =>
-              directPod(scope, {
+              restrictedPodSpec(scope, {
                 name: 'memcached',
                 image: imageFor(scope, 'memcached'),
                 user: 42457,
                 command: ['memcached', '-v', '-l', '0.0.0.0', '-p', '11211', '-c', '5000', '-U', '0', '-m', '256'],
                 ports: { memcached: 11211 },
-                mounts: [{ at: '/tmp', empty: true }],
+                mounts: [{ path: '/tmp', empty: true }],
                 readiness: { tcpSocket: { port: 11211 }, periodSeconds: 2, timeoutSeconds: 2 },
                 liveness: { tcpSocket: { port: 11211 }, periodSeconds: 10, failureThreshold: 3, timeoutSeconds: 5 },
-                requests: little,
-                placement: scope.cr.spec,
+                requests: minimalResourceRequests,
+                scheduling: scope.cr.spec,
               }),
           }),
         ],

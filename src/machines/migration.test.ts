@@ -4,18 +4,18 @@ import {
   isReady,
   keystoneStack,
   namespace,
-  readyCloud,
-  type TestCloud,
+  createReadyCluster,
+  type TestCluster,
 } from '../../test/support/cloud.ts';
 import { Builtin } from '../kube/object.ts';
-import { evict } from '../sandbox/http/eviction.ts';
+import { evictPod } from '../sandbox/http/eviction.ts';
 import { recordAt } from '../sandbox/json.ts';
 import { Annotation } from './engine/annotations.ts';
-import { defaultSettings } from './engine/settings.ts';
+import { defaultOperatorConfig } from './engine/settings.ts';
 
-const migrationMs = 3 * defaultSettings.jobDeadlineSeconds * 1000;
+const migrationMs = 3 * defaultOperatorConfig.jobDeadlineSeconds * 1000;
 const resources = { requests: { memory: '1Gi' } };
-let cloud: TestCloud;
+let cloud: TestCluster;
 let operator: { kill(): void };
 let podName: string;
 
@@ -23,24 +23,24 @@ const keystone = () => cloud.cr('Keystone', 'keystone');
 const migrationPod = () => cloud.get(Builtin.Pod, podName);
 const patch = (change: object) =>
   cloud.admin.mergePatch(cloud.typeOf('Keystone'), { namespace, name: 'keystone' }, change);
-const until = async (condition: () => boolean) =>
-  expect(await cloud.clock.until(condition, 2 * migrationMs)).toBe(true);
+const waitFor = async (condition: () => boolean) =>
+  expect(await cloud.clock.advanceUntil(condition, 2 * migrationMs)).toBe(true);
 
 async function expectMigrationToSucceed(): Promise<void> {
-  await until(() => recordAt(migrationPod(), 'status')['phase'] !== 'Running');
+  await waitFor(() => recordAt(migrationPod(), 'status')['phase'] !== 'Running');
   expect(migrationPod()).toMatchObject({ status: { phase: 'Succeeded' } });
   expect(migrationPod()?.metadata.deletionTimestamp).toBeUndefined();
 }
 
 beforeEach(async () => {
-  cloud = await readyCloud(keystoneStack);
+  cloud = await createReadyCluster(keystoneStack);
   operator = await cloud.start();
-  const old = cloud.get(Builtin.Job, 'keystone-db-sync')?.metadata.uid;
-  cloud.world.behave((pod) => pod.metadata.name.startsWith('keystone-db-sync'), { runMs: migrationMs });
+  const oldJobUid = cloud.get(Builtin.Job, 'keystone-db-sync')?.metadata.uid;
+  cloud.world.overridePodBehavior((pod) => pod.metadata.name.startsWith('keystone-db-sync'), { runMs: migrationMs });
   await patch({ spec: { release: '2026.2' } });
-  await until(() => {
+  await waitFor(() => {
     const job = cloud.get(Builtin.Job, 'keystone-db-sync');
-    return job?.metadata.uid !== old && recordAt(job, 'status')['ready'] === 1;
+    return job?.metadata.uid !== oldJobUid && recordAt(job, 'status')['ready'] === 1;
   });
   const pods = cloud.world.api.store.list(Builtin.Pod, namespace).map(({ metadata }) => metadata.name);
   podName = pods.find((name) => name.startsWith('keystone-db-sync')) ?? '';
@@ -52,20 +52,22 @@ afterEach(() => {
 
 describe('A running schema migration', () => {
   it('is reported as slow and then as stalled, but is not killed at the Job deadline', async () => {
-    await until(() => conditionOf(keystone(), 'Ready')?.reason === 'JobSlow');
+    await waitFor(() => conditionOf(keystone(), 'Ready')?.reason === 'JobSlow');
     expect(conditionOf(keystone(), 'Stalled')?.status).toBe('False');
-    await until(() => conditionOf(keystone(), 'Stalled')?.status === 'True');
+    await waitFor(() => conditionOf(keystone(), 'Stalled')?.status === 'True');
     expect(conditionOf(keystone(), 'Stalled')?.reason).toBe('JobSlow');
     await expectMigrationToSucceed();
-    await until(() => isReady(keystone()));
+    await waitFor(() => isReady(keystone()));
   });
 
   it('cannot be evicted, and leaves no PodDisruptionBudget behind', async () => {
-    expect(() => evict(cloud.world.api, { namespace, name: podName }, { dryRun: false })).toThrow(
+    expect(() => evictPod(cloud.world.api, { namespace, name: podName }, { dryRun: false })).toThrow(
       expect.objectContaining({ code: 429 }),
     );
     await expectMigrationToSucceed();
-    await until(() => isReady(keystone()) && cloud.get(Builtin.PodDisruptionBudget, 'keystone-db-sync') === undefined);
+    await waitFor(
+      () => isReady(keystone()) && cloud.get(Builtin.PodDisruptionBudget, 'keystone-db-sync') === undefined,
+    );
   });
 
   it('opts out of node scale-down and has a day to finish after a deletion', () => {
@@ -85,23 +87,23 @@ describe('A running schema migration', () => {
     ['resources and storage size', { resources, storage: { size: '50Gi' } }],
     ['galeraEnabled', { galeraEnabled: true }],
   ])('delays a restart of its MariaDB for a change of %s until it has finished', async (_, spec) => {
-    const server = () => cloud.get(Builtin.Pod, 'mariadb-0')?.metadata.uid;
-    const before = server();
+    const serverPodUid = () => cloud.get(Builtin.Pod, 'mariadb-0')?.metadata.uid;
+    const before = serverPodUid();
     await cloud.apply('MariaDB', 'mariadb', spec);
-    await until(() => server() !== before);
+    await waitFor(() => serverPodUid() !== before);
     expect(migrationPod()).toMatchObject({ status: { phase: 'Succeeded' } });
-    await until(() => isReady(keystone()));
+    await waitFor(() => isReady(keystone()));
   });
 
   it('delays the deletion of its service and MariaDB until it has finished', async () => {
     await cloud.admin.delete(cloud.typeOf('Keystone'), { namespace, name: 'keystone' });
     await cloud.admin.delete(cloud.typeOf('MariaDB'), { namespace, name: 'mariadb' });
-    await until(() => keystone() === undefined || conditionOf(keystone(), 'Ready')?.reason === 'Terminating');
+    await waitFor(() => keystone() === undefined || conditionOf(keystone(), 'Ready')?.reason === 'Terminating');
     expect(keystone()).toMatchObject({ status: { cause: { kind: 'Pod', name: podName } } });
-    await until(() => recordAt(migrationPod(), 'status')['phase'] !== 'Running');
+    await waitFor(() => recordAt(migrationPod(), 'status')['phase'] !== 'Running');
     expect(migrationPod()).toMatchObject({ status: { phase: 'Succeeded' } });
     expect(cloud.get(Builtin.Pod, 'mariadb-0')).toBeDefined();
-    await until(() => keystone() === undefined && cloud.cr('MariaDB', 'mariadb') === undefined);
+    await waitFor(() => keystone() === undefined && cloud.cr('MariaDB', 'mariadb') === undefined);
   });
 
   it.each([
@@ -113,6 +115,6 @@ describe('A running schema migration', () => {
   ])('is not deleted after %s', async (_, change) => {
     await patch(change);
     await expectMigrationToSucceed();
-    await until(() => isReady(keystone()));
+    await waitFor(() => isReady(keystone()));
   });
 });

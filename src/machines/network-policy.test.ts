@@ -1,13 +1,13 @@
 import type { V1NetworkPolicyPeer, V1PodSpec, V1ServiceSpec } from '@kubernetes/client-node';
 import { beforeAll, expect, it } from 'vitest';
-import { conditionOf, isReady, namespace, testCloud } from '../../test/support/cloud.ts';
+import { conditionOf, isReady, namespace, createTestCluster } from '../../test/support/cloud.ts';
 import { Builtin } from '../kube/object.ts';
 import { kinds } from './index.ts';
-import { defaultSettings } from './engine/settings.ts';
+import { defaultOperatorConfig } from './engine/settings.ts';
 
 /** What Pods are made of, and where they run. */
-interface Template {
-  readonly maker: string;
+interface PodTemplate {
+  readonly workloadName: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly spec: V1PodSpec;
 }
@@ -22,9 +22,9 @@ interface Policy {
 
 const kindLabel = 'app.kubernetes.io/name';
 const nodeCIDRs = ['10.0.0.0/24'];
-const stranger: Template = { maker: 'a stranger', labels: { app: 'other' }, spec: { containers: [] } };
+const unrelatedPod: PodTemplate = { workloadName: 'a stranger', labels: { app: 'other' }, spec: { containers: [] } };
 
-let templates: readonly Template[];
+let templates: readonly PodTemplate[];
 let services: readonly (V1ServiceSpec & { name: string })[];
 let policies: readonly Policy[];
 /** By name, and by key. */
@@ -35,10 +35,10 @@ beforeAll(async () => {
     'openstack.k8s.io/network': `${namespace}.c-ovn`,
     'openstack.k8s.io/compute': `${namespace}.c-nova`,
   };
-  const cloud = await testCloud({ nodes: ['a', 'b', 'c'].map((name) => ({ name, labels })) });
+  const cloud = await createTestCluster({ nodes: ['a', 'b', 'c'].map((name) => ({ name, labels })) });
   const enforce = { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } } };
   await cloud.admin.mergePatch(Builtin.Namespace, { name: namespace }, enforce);
-  const operator = await cloud.start({ settings: { ...defaultSettings, allowPrivileged: true } });
+  const operator = await cloud.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
   await cloud.apply('OpenStackControlPlane', 'c', {
     ovnNetwork: {},
     availability: 'HA',
@@ -46,15 +46,19 @@ beforeAll(async () => {
     networkPolicy: { nodeCIDRs },
   });
   const cr = () => cloud.cr('OpenStackControlPlane', 'c');
-  const isUp = await cloud.clock.until(() => isReady(cr()), 1_800_000);
+  const isUp = await cloud.clock.advanceUntil(() => isReady(cr()), 1_800_000);
   expect(isUp, conditionOf(cr(), 'Ready')?.message).toBe(true);
   const list = (type: Parameters<typeof cloud.world.api.store.list>[0]) => cloud.world.api.store.list(type, namespace);
-  const makers = [Builtin.Deployment, Builtin.StatefulSet, Builtin.DaemonSet, Builtin.Job].flatMap(list);
-  templates = makers.map((maker) => {
-    const { template } = maker['spec'] as {
+  const workloads = [Builtin.Deployment, Builtin.StatefulSet, Builtin.DaemonSet, Builtin.Job].flatMap(list);
+  templates = workloads.map((workload) => {
+    const { template } = workload['spec'] as {
       template: { metadata: { labels: Record<string, string> }; spec: V1PodSpec };
     };
-    return { maker: `${maker.kind}/${maker.metadata.name}`, labels: template.metadata.labels, spec: template.spec };
+    return {
+      workloadName: `${workload.kind}/${workload.metadata.name}`,
+      labels: template.metadata.labels,
+      spec: template.spec,
+    };
   });
   services = list(Builtin.Service).map(({ metadata: { name }, ...rest }) => {
     const spec = rest['spec'] as V1ServiceSpec;
@@ -73,39 +77,43 @@ beforeAll(async () => {
 it('lets every Pod reach what its configuration names, and no kind reach what none of its Pods needs', () => {
   const used = new Set<string>();
   for (const from of templates) {
-    for (const [service, port] of namedIn(from)) {
-      const targets = templates.filter(({ labels }) => has(labels, service.selector ?? {}));
-      expect(targets, `${from.maker} names ${service.name}`).not.toEqual([]);
-      const shut = targets.filter((to) => !mayReach(from, to, port)).map(({ maker }) => maker);
-      expect(shut, `${from.maker} → ${service.name}:${port}`).toEqual([]);
+    for (const [service, port] of referencedServices(from)) {
+      const targets = templates.filter(({ labels }) => matchesLabels(labels, service.selector ?? {}));
+      expect(targets, `${from.workloadName} names ${service.name}`).not.toEqual([]);
+      const blocked = targets.filter((to) => !canReach(from, to, port)).map(({ workloadName }) => workloadName);
+      expect(blocked, `${from.workloadName} → ${service.name}:${port}`).toEqual([]);
       for (const to of targets) used.add(edge(from, to, port));
     }
   }
-  const inner = services.flatMap(({ selector = {}, ports = [] }) =>
-    ports.flatMap(({ port }) => templates.filter((to) => has(to.labels, selector)).map((to) => ({ to, port }))),
+  const servicePorts = services.flatMap(({ selector = {}, ports = [] }) =>
+    ports.flatMap(({ port }) =>
+      templates.filter((to) => matchesLabels(to.labels, selector)).map((to) => ({ to, port })),
+    ),
   );
-  const open = inner.filter(({ to, port }) => !mayReach(stranger, to, port));
+  const restricted = servicePorts.filter(({ to, port }) => !canReach(unrelatedPod, to, port));
   const edges = new Set(
     templates.flatMap((from) =>
-      open
-        .filter(({ to, port }) => kindOf(from) !== kindOf(to) && mayReach(from, to, port))
+      restricted
+        .filter(({ to, port }) => kindOf(from) !== kindOf(to) && canReach(from, to, port))
         .map(({ to, port }) => edge(from, to, port)),
     ),
   );
   // Metadata agents name no port, this cloud has no fake computes, and RabbitMQ also listens without TLS.
-  const unnamed = [...edges].filter((one) => !used.has(one)).toSorted();
-  const plain = ['a node', 'neutron', 'nova'].map((from) => `${from} → rabbitmq:5672`);
-  expect(unnamed).toEqual(['a node → nova:8775', ...plain, 'nova → ovnnetwork:6642'].toSorted());
+  const unreferenced = [...edges].filter((item) => !used.has(item)).toSorted();
+  const plaintextEdges = ['a node', 'neutron', 'nova'].map((from) => `${from} → rabbitmq:5672`);
+  expect(unreferenced).toEqual(['a node → nova:8775', ...plaintextEdges, 'nova → ovnnetwork:6642'].toSorted());
   expect(edges.size).toBeGreaterThan(10);
 });
 
 it('lets strangers reach the APIs and nothing else', () => {
-  const open = services.flatMap(({ name, selector = {}, ports = [] }) =>
+  const exposed = services.flatMap(({ name, selector = {}, ports = [] }) =>
     ports
-      .filter(({ port }) => templates.some((to) => has(to.labels, selector) && mayReach(stranger, to, port)))
+      .filter(({ port }) =>
+        templates.some((to) => matchesLabels(to.labels, selector) && canReach(unrelatedPod, to, port)),
+      )
       .map(({ port }) => `${name}:${port}`),
   );
-  expect(open.toSorted()).toEqual([
+  expect(exposed.toSorted()).toEqual([
     'c-glance-api:9292',
     'c-keystone-api:5000',
     'c-neutron-server:9696',
@@ -116,27 +124,28 @@ it('lets strangers reach the APIs and nothing else', () => {
 });
 
 it('there is a policy for the Pods of every kind', () => {
-  const open = kinds.filter(
-    ({ plan, children }) => plan.scales !== undefined && !children.some(({ id }) => id === 'network-policy'),
+  const unprotected = kinds.filter(
+    ({ plan, managedResources }) =>
+      plan.scaleTarget !== undefined && !managedResources.some(({ id }) => id === 'network-policy'),
   );
-  expect(open.map(({ type }) => type.kind)).toEqual([]);
+  expect(unprotected.map(({ type }) => type.kind)).toEqual([]);
 });
 
 /** As an implementation of NetworkPolicy decides. */
-function mayReach(from: Template, to: Template, port: number): boolean {
-  const about = policies.filter(({ podSelector }) => has(to.labels, podSelector.matchLabels));
-  if (about.length === 0 || to.spec.hostNetwork === true) return true;
-  return about
+function canReach(from: PodTemplate, to: PodTemplate, port: number): boolean {
+  const selectingPolicies = policies.filter(({ podSelector }) => matchesLabels(to.labels, podSelector.matchLabels));
+  if (selectingPolicies.length === 0 || to.spec.hostNetwork === true) return true;
+  return selectingPolicies
     .flatMap(({ ingress }) => ingress)
     .some(
       ({ from: peers, ports }) =>
-        (ports === undefined || ports.some((one) => one.port === port)) &&
+        (ports === undefined || ports.some((item) => item.port === port)) &&
         (peers === undefined ||
           peers.some(({ podSelector, ipBlock }) =>
             from.spec.hostNetwork === true
               ? nodeCIDRs.includes(ipBlock?.cidr ?? '')
               : podSelector !== undefined &&
-                has(from.labels, podSelector.matchLabels ?? {}) &&
+                matchesLabels(from.labels, podSelector.matchLabels ?? {}) &&
                 (podSelector.matchExpressions ?? []).every(({ key, values }) =>
                   values?.includes(from.labels[key] ?? ''),
                 ),
@@ -145,7 +154,7 @@ function mayReach(from: Template, to: Template, port: number): boolean {
 }
 
 /** The Services that a Pod's files, environment and commands name, by name or address, with the port. */
-function namedIn({ spec }: Template): [V1ServiceSpec & { name: string }, number][] {
+function referencedServices({ spec }: PodTemplate): [V1ServiceSpec & { name: string }, number][] {
   const files = (spec.volumes ?? []).flatMap(({ secret }) => {
     const data = secrets.get(secret?.secretName ?? '') ?? {};
     const keys = secret?.items?.map(({ key }) => key) ?? Object.keys(data);
@@ -163,8 +172,8 @@ function namedIn({ spec }: Template): [V1ServiceSpec & { name: string }, number]
   });
 }
 
-const has = (labels: Readonly<Record<string, string>>, wanted: Readonly<Record<string, string>>): boolean =>
-  Object.entries(wanted).every(([name, value]) => labels[name] === value);
-const kindOf = ({ labels, spec }: Template): string =>
+const matchesLabels = (labels: Readonly<Record<string, string>>, selector: Readonly<Record<string, string>>): boolean =>
+  Object.entries(selector).every(([name, value]) => labels[name] === value);
+const kindOf = ({ labels, spec }: PodTemplate): string =>
   spec.hostNetwork === true ? 'a node' : (labels[kindLabel] ?? '');
-const edge = (from: Template, to: Template, port: number): string => `${kindOf(from)} → ${kindOf(to)}:${port}`;
+const edge = (from: PodTemplate, to: PodTemplate, port: number): string => `${kindOf(from)} → ${kindOf(to)}:${port}`;

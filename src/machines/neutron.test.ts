@@ -1,107 +1,120 @@
 import { describe, expect, it } from 'vitest';
-import { isReady, testCloud } from '../../test/support/cloud.ts';
-import { digest, live, mariadbSaying, marksOf, scopeWith } from '../../test/support/scope.ts';
+import { isReady, createTestCluster } from '../../test/support/cloud.ts';
+import {
+  digest,
+  buildLiveObject,
+  readyMariaDbWithStatus,
+  ownershipAnnotationsFor,
+  createRenderContext,
+} from '../../test/support/scope.ts';
 import { Builtin } from '../kube/object.ts';
-import { fill } from './engine/text.ts';
+import { renderTemplate } from './engine/text.ts';
 import { neutron } from './neutron.ts';
 
-const given = ['MariaDB/mariadb', 'Memcached/memcached', 'RabbitMQ/rabbitmq', 'OVNNetwork/ovn', 'Keystone/keystone'];
+const dependencies = [
+  'MariaDB/mariadb',
+  'Memcached/memcached',
+  'RabbitMQ/rabbitmq',
+  'OVNNetwork/ovn',
+  'Keystone/keystone',
+];
 
 /** A cloud with Neutron, and the Jobs that were begun in it. */
-async function withNeutron() {
-  const cloud = await testCloud();
-  const begun: string[] = [];
+async function startNeutron() {
+  const cloud = await createTestCluster();
+  const createdJobs: string[] = [];
   cloud.world.api.store.subscribe(undefined, ({ type, object }) => {
-    if (type === 'ADDED' && object.kind === 'Job') begun.push(object.metadata.name);
+    if (type === 'ADDED' && object.kind === 'Job') createdJobs.push(object.metadata.name);
   });
   await cloud.start();
-  for (const resource of [...given, 'Neutron/neutron']) {
+  for (const resource of [...dependencies, 'Neutron/neutron']) {
     const [kind = '', name = ''] = resource.split('/');
     await cloud.apply(kind, name);
   }
-  const ready = (): Promise<boolean> => cloud.clock.until(() => isReady(cloud.cr('Neutron', 'neutron')), 600_000);
-  expect(await ready()).toBe(true);
-  return { cloud, ready, begun };
+  const waitForReady = (): Promise<boolean> =>
+    cloud.clock.advanceUntil(() => isReady(cloud.cr('Neutron', 'neutron')), 600_000);
+  expect(await waitForReady()).toBe(true);
+  return { cloud, waitForReady, createdJobs };
 }
 
 describe('Neutron', () => {
   it('puts its networks back into OVN where that lost its volume, and runs nothing for it before', async () => {
-    const { cloud, ready, begun } = await withNeutron();
+    const { cloud, waitForReady, createdJobs } = await startNeutron();
     await cloud.clock.advance(60_000);
-    expect(begun).not.toContain('neutron-ovn-sync');
-    begun.length = 0;
-    const at = (name: string) => ({ namespace: 'default', name });
-    await cloud.admin.delete(Builtin.PersistentVolumeClaim, at('data-ovn-nb-db-0'));
-    await cloud.admin.delete(Builtin.Pod, at('ovn-nb-db-0'));
-    expect(await cloud.clock.until(() => begun.length > 0, 600_000)).toBe(true);
+    expect(createdJobs).not.toContain('neutron-ovn-sync');
+    createdJobs.length = 0;
+    const ref = (name: string) => ({ namespace: 'default', name });
+    await cloud.admin.delete(Builtin.PersistentVolumeClaim, ref('data-ovn-nb-db-0'));
+    await cloud.admin.delete(Builtin.Pod, ref('ovn-nb-db-0'));
+    expect(await cloud.clock.advanceUntil(() => createdJobs.length > 0, 600_000)).toBe(true);
     expect(isReady(cloud.cr('OVNNetwork', 'ovn'))).toBe(true);
-    expect(await ready()).toBe(true);
+    expect(await waitForReady()).toBe(true);
     await cloud.clock.advance(60_000);
-    expect(begun).toEqual(['neutron-ovn-sync']);
+    expect(createdJobs).toEqual(['neutron-ovn-sync']);
   });
 
   it('puts its networks back into an OVN that was made anew while it was away', async () => {
-    const { cloud, ready, begun } = await withNeutron();
+    const { cloud, waitForReady, createdJobs } = await startNeutron();
     await cloud.apply('OVNNetwork', 'ovn', { deletionPolicy: 'Delete' });
     for (const [kind, name] of [
       ['Neutron', 'neutron'],
       ['OVNNetwork', 'ovn'],
     ] as const) {
       await cloud.admin.delete(cloud.typeOf(kind), { namespace: 'default', name });
-      expect(await cloud.clock.until(() => cloud.cr(kind, name) === undefined, 600_000)).toBe(true);
+      expect(await cloud.clock.advanceUntil(() => cloud.cr(kind, name) === undefined, 600_000)).toBe(true);
     }
     await cloud.clock.advance(60_000);
-    begun.length = 0;
+    createdJobs.length = 0;
     await cloud.apply('OVNNetwork', 'ovn');
     await cloud.apply('Neutron', 'neutron');
-    const before = () => cloud.get(Builtin.Deployment, 'neutron-server') === undefined;
-    expect(await cloud.clock.until(() => begun.length > 0, 600_000)).toBe(true);
-    expect([begun, before()]).toEqual([['neutron-ovn-sync'], true]);
-    expect(await ready()).toBe(true);
-    expect(begun).toEqual(['neutron-ovn-sync']);
+    const isServerMissing = () => cloud.get(Builtin.Deployment, 'neutron-server') === undefined;
+    expect(await cloud.clock.advanceUntil(() => createdJobs.length > 0, 600_000)).toBe(true);
+    expect([createdJobs, isServerMissing()]).toEqual([['neutron-ovn-sync'], true]);
+    expect(await waitForReady()).toBe(true);
+    expect(createdJobs).toEqual(['neutron-ovn-sync']);
   });
 
   it('does not restart its Pods when OVNNetwork loses its status, and with it the addresses of its databases', async () => {
-    const { cloud, ready } = await withNeutron();
+    const { cloud, waitForReady } = await startNeutron();
     const before = cloud.get(Builtin.Deployment, 'neutron-server')?.metadata.generation;
     const network = cloud.cr('OVNNetwork', 'ovn')!;
     await cloud.admin.replace(cloud.typeOf('OVNNetwork'), { ...network, status: {} }, { subresource: 'status' });
     await cloud.clock.advance(60_000);
-    expect(await ready()).toBe(true);
+    expect(await waitForReady()).toBe(true);
     expect(cloud.get(Builtin.Deployment, 'neutron-server')?.metadata.generation).toBe(before);
   });
 
   // detects-mutation: neutron-without-ovn-connections
   it('finds the databases of OVN by ml2_conf.ini, where its driver looks', () => {
     const secret = (name: string, ...keys: string[]) =>
-      live(Builtin.Secret, name, { digests: Object.fromEntries(keys.map((key) => [key, digest(key)])) });
-    const scope = scopeWith<unknown>({
+      buildLiveObject(Builtin.Secret, name, { digests: Object.fromEntries(keys.map((key) => [key, digest(key)])) });
+    const scope = createRenderContext<unknown>({
       kind: 'Neutron',
       spec: neutron.declaration.spec.parse({}),
       objects: [
         secret('a-db-password', 'password'),
         secret('a-service-password', 'password', 'cache-key'),
         secret('a-metadata-secret', 'secret'),
-        live(Builtin.Secret, 'mariadb-transport', {
-          metadata: { annotations: marksOf(Builtin.Secret, 'mariadb-transport', 'OVNNetwork/mariadb') },
+        buildLiveObject(Builtin.Secret, 'mariadb-transport', {
+          metadata: { annotations: ownershipAnnotationsFor(Builtin.Secret, 'mariadb-transport', 'OVNNetwork/mariadb') },
           digests: { 'tls.key': digest('key'), 'tls.crt': digest('certificate'), 'ca.crt': digest('ca') },
         }),
-        live(Builtin.Secret, 'mariadb-credentials', {
-          metadata: { annotations: marksOf(Builtin.Secret, 'mariadb-credentials', 'RabbitMQ/mariadb') },
+        buildLiveObject(Builtin.Secret, 'mariadb-credentials', {
+          metadata: { annotations: ownershipAnnotationsFor(Builtin.Secret, 'mariadb-credentials', 'RabbitMQ/mariadb') },
           digests: { username: digest('username'), password: digest('password') },
         }),
       ],
-      peers: {
-        identity: mariadbSaying({}),
-        network: mariadbSaying({
+      dependencies: {
+        identity: readyMariaDbWithStatus({}),
+        network: readyMariaDbWithStatus({
           northboundDBAddresses: 'ssl:10.0.0.6:6641',
           southboundDBAddresses: 'ssl:10.0.0.7:6642',
         }),
       },
     });
-    const due = neutron.children.find(({ id }) => id === 'config')?.look(scope).due;
+    const due = neutron.managedResources.find(({ id }) => id === 'config')?.observe(scope).action;
     if (due?.verb !== 'create') throw new Error('the configuration is not written');
-    const [, ovn = ''] = /^\[ovn\]\n([^[]*)/m.exec(fill(due.files?.['ml2_conf.ini'] ?? [], () => '')) ?? [];
+    const [, ovn = ''] = /^\[ovn\]\n([^[]*)/m.exec(renderTemplate(due.files?.['ml2_conf.ini'] ?? [], () => '')) ?? [];
     expect(ovn.trim().split('\n')).toEqual(
       expect.arrayContaining(['ovn_nb_connection = ssl:10.0.0.6:6641', 'ovn_sb_connection = ssl:10.0.0.7:6642']),
     );

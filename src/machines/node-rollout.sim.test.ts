@@ -1,10 +1,16 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, namespace } from '../../test/support/cloud.ts';
-import { computeNodes, nodeCloud, nodeOf, templateGeneration, type NodeCloud } from '../../test/support/node-cloud.ts';
+import {
+  computeNodeNames,
+  startComputeCluster,
+  nodeOf,
+  templateGeneration,
+  type ComputeCluster,
+} from '../../test/support/node-cloud.ts';
 import { Builtin } from '../kube/object.ts';
 import { recordAt } from '../sandbox/json.ts';
 
-let cloud: NodeCloud;
+let cloud: ComputeCluster;
 afterEach(() => cloud.stop());
 
 const [compute, agent] = ['c-nova-compute', 'c-neutron-metadata-agent'];
@@ -18,48 +24,50 @@ const tlsModeOf = (kind: string) => recordAt(cloud.cr(kind, `c-${kind.toLowerCas
  * Applies a change and waits until the control plane is Ready with it on exactly these nodes. Returns the largest number
  * of those nodes that lacked a ready Pod of one DaemonSet at the same time.
  */
-async function rollOut(change: () => Promise<unknown>, sets: string[], nodes: string[], isDone = () => true) {
-  const before = sets.map(generationOf);
+async function rollOut(change: () => Promise<unknown>, daemonSets: string[], nodes: string[], isDone = () => true) {
+  const before = daemonSets.map(generationOf);
   await change();
   let mostUnavailable = 0;
-  await cloud.until(() => {
-    for (const set of sets) {
-      const serving = cloud.podsOf(set).filter((pod) => isReady(pod) && pod.metadata.deletionTimestamp === undefined);
+  await cloud.waitFor(() => {
+    for (const daemonSet of daemonSets) {
+      const serving = cloud
+        .podsOf(daemonSet)
+        .filter((pod) => isReady(pod) && pod.metadata.deletionTimestamp === undefined);
       const unavailable = nodes.filter((node) => !serving.map(nodeOf).includes(node));
       mostUnavailable = Math.max(mostUnavailable, unavailable.length);
     }
-    const isUpdated = (set: string, index: number) =>
-      generationOf(set) !== before[index] && cloud.updatedNodes(set).join() === nodes.join();
-    return sets.every(isUpdated) && isReady(cloud.controlPlane()) && isDone();
+    const isUpdated = (daemonSet: string, index: number) =>
+      generationOf(daemonSet) !== before[index] && cloud.updatedNodes(daemonSet).join() === nodes.join();
+    return daemonSets.every(isUpdated) && isReady(cloud.controlPlane()) && isDone();
   });
   return mostUnavailable;
 }
 
 describe('an unreachable node does not block', () => {
   it.each([
-    { name: 'an extraConfig change', sets: [compute], change: () => cloud.change({ nova: debug }) },
+    { name: 'an extraConfig change', daemonSets: [compute], change: () => cloud.change({ nova: debug }) },
     {
       name: 'a release upgrade',
       spec: { release: '2026.1' },
-      sets: [compute, agent],
+      daemonSets: [compute, agent],
       change: () => cloud.change({ release: '2026.2' }),
     },
     {
       name: 'an OVN upgrade',
       spec: { release: '2026.1' },
-      sets: ['c-ovn-controller', 'c-ovn-ovs'],
+      daemonSets: ['c-ovn-controller', 'c-ovn-ovs'],
       change: () => cloud.change({ ovnNetwork: { release: '2026.2' } }),
     },
     {
       name: 'the TLS migration',
-      sets: [compute, agent],
+      daemonSets: [compute, agent],
       change: () => cloud.change({ tls: { enabled: true } }),
       isDone: () => ['Keystone', 'Neutron', 'Nova'].every((kind) => tlsModeOf(kind) === 'Required'),
     },
     {
       name: 'a CA replacement',
       spec: { tls: { enabled: true } },
-      sets: [compute, agent],
+      daemonSets: [compute, agent],
       change: () => cloud.admin.delete(Builtin.Secret, { namespace, name: 'c-authority' }),
       isDone: () => {
         const ca = atob(String(recordAt(cloud.get(Builtin.Secret, 'c-authority'), 'data')['tls.crt'] ?? ''));
@@ -68,26 +76,26 @@ describe('an unreachable node does not block', () => {
     },
     {
       name: 'a service password rotation',
-      sets: [compute],
+      daemonSets: [compute],
       change: () => cloud.rotate('Nova', 'c-nova', 'service-password'),
     },
     {
       name: 'a metadata secret rotation',
-      sets: [agent],
+      daemonSets: [agent],
       change: () => cloud.rotate('Neutron', 'c-neutron', 'metadata-secret'),
     },
-  ])('$name, and catches up when it returns', async ({ spec, sets, change, isDone }) => {
-    cloud = await nodeCloud(spec);
+  ])('$name, and catches up when it returns', async ({ spec, daemonSets, change, isDone }) => {
+    cloud = await startComputeCluster(spec);
     const restore = cloud.loseNode('n4');
-    expect(await rollOut(change, sets, reachable, isDone)).toBe(1);
+    expect(await rollOut(change, daemonSets, reachable, isDone)).toBe(1);
 
     restore();
-    const hasCaughtUp = (set: string) => cloud.updatedNodes(set).length === computeNodes.length;
-    await cloud.until(() => sets.every(hasCaughtUp) && isReady(cloud.controlPlane()));
+    const hasCaughtUp = (daemonSet: string) => cloud.updatedNodes(daemonSet).length === computeNodeNames.length;
+    await cloud.waitFor(() => daemonSets.every(hasCaughtUp) && isReady(cloud.controlPlane()));
   });
 
   it('a rollout if its Pod was already failing when the node was lost', async () => {
-    cloud = await nodeCloud();
+    cloud = await startComputeCluster();
     cloud.breakCompute('n4');
     await cloud.change({ nova: debug });
     const before = generationOf(compute);
@@ -96,53 +104,53 @@ describe('an unreachable node does not block', () => {
         const isNew = pod.metadata.labels?.['pod-template-generation'] !== before;
         return nodeOf(pod) === 'n4' && isNew && recordAt(pod, 'status')['phase'] === 'Running';
       });
-    await cloud.until(isFailing);
+    await cloud.waitFor(isFailing);
     cloud.loseNode('n4');
-    await cloud.until(() => cloud.updatedNodes(compute).join() === reachable.join() && isReady(nova()));
+    await cloud.waitFor(() => cloud.updatedNodes(compute).join() === reachable.join() && isReady(nova()));
   });
 
   it('the revocation of a credential, which waits for every reachable Pod', async () => {
-    cloud = await nodeCloud({ leastPrivilege: true });
+    cloud = await startComputeCluster({ leastPrivilege: true });
     cloud.loseNode('n4');
     const revokeJob = () => cloud.get(Builtin.Job, 'c-nova-broker-user-revoke')?.metadata.uid;
     const [job, generation] = [revokeJob(), generationOf(compute)];
     await cloud.rotate('Nova', 'c-nova', 'broker-user');
-    await cloud.until(() => ![job, undefined].includes(revokeJob()));
+    await cloud.waitFor(() => ![job, undefined].includes(revokeJob()));
     expect(generationOf(compute)).not.toBe(generation);
     expect(cloud.updatedNodes(compute)).toEqual(reachable);
   });
 });
 
 it.each([
-  { maxUnavailable: 2, lost: [], nodes: computeNodes },
-  { maxUnavailable: '50%', lost: [], nodes: computeNodes },
+  { maxUnavailable: 2, lost: [], nodes: computeNodeNames },
+  { maxUnavailable: '50%', lost: [], nodes: computeNodeNames },
   { maxUnavailable: '30%', lost: ['n4'], nodes: reachable },
 ])('updates two nodes at a time with maxUnavailable $maxUnavailable and lost nodes $lost', async (row) => {
   const { maxUnavailable, lost, nodes } = row;
-  cloud = await nodeCloud();
+  cloud = await startComputeCluster();
   for (const node of lost) cloud.loseNode(node);
   const change = () => cloud.change({ nova: { ...debug, nodeRollout: { maxUnavailable } } });
   expect(await rollOut(change, [compute], nodes)).toBe(2);
 });
 
 it('stops a rollout while more than half of the nodes are unreachable', async () => {
-  cloud = await nodeCloud();
+  cloud = await startComputeCluster();
   const [restore] = ['n2', 'n3', 'n4'].map(cloud.loseNode);
   await cloud.change({ nova: debug });
-  await cloud.until(() => conditionOf(nova(), 'Ready')?.reason === 'TooManyUnreachableNodes');
+  await cloud.waitFor(() => conditionOf(nova(), 'Ready')?.reason === 'TooManyUnreachableNodes');
   expect(cloud.updatedNodes(compute)).toEqual([]);
   restore?.();
-  await cloud.until(() => cloud.updatedNodes(compute).join() === 'n1,n2' && isReady(nova()));
+  await cloud.waitFor(() => cloud.updatedNodes(compute).join() === 'n1,n2' && isReady(nova()));
 });
 
 it.each([
   { networkPolicy: { nodeCIDRs: ['10.0.0.0/24'] }, isMentioned: true },
   { networkPolicy: undefined, isMentioned: false },
 ])('mentions Cilium for a node Pod that is not ready: $isMentioned', async ({ networkPolicy, isMentioned }) => {
-  cloud = await nodeCloud({ networkPolicy });
+  cloud = await startComputeCluster({ networkPolicy });
   cloud.breakCompute('n1');
   const message = () => conditionOf(nova(), 'Ready')?.message ?? '';
-  await cloud.until(() => message().includes('Node/n1'));
+  await cloud.waitFor(() => message().includes('Node/n1'));
   expect(['nodeCIDRs', 'policyCIDRMatchMode'].map((term) => message().includes(term))).toEqual([
     isMentioned,
     isMentioned,

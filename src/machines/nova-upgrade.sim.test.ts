@@ -1,16 +1,17 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { conditionOf, isReady, namespace, readyCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { conditionOf, isReady, namespace, createReadyCluster, type TestCluster } from '../../test/support/cloud.ts';
 import { mentioning } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { recordAt } from '../sandbox/json.ts';
 import { Label } from './engine/annotations.ts';
 
 const controlServices = ['conductor', 'scheduler', 'api', 'metadata', 'novncproxy'];
-let cloud: TestCloud;
+let cloud: TestCluster;
 let operator: { kill(): void };
 
 const nova = () => cloud.cr('Nova', 'c-nova');
-const until = async (condition: () => boolean) => expect(await cloud.clock.until(condition, 3_600_000)).toBe(true);
+const waitFor = async (condition: () => boolean) =>
+  expect(await cloud.clock.advanceUntil(condition, 3_600_000)).toBe(true);
 const setRelease = (release: string) =>
   cloud.admin.mergePatch(
     cloud.typeOf('OpenStackControlPlane'),
@@ -26,7 +27,7 @@ const isUpgraded = (release: string) =>
 async function recordUpgrade(release: string): Promise<string[]> {
   const events = new Map<string, string>();
   await setRelease(release);
-  await until(() => {
+  await waitFor(() => {
     for (const pod of cloud.world.api.store.list(Builtin.Pod, namespace)) {
       const { uid, labels = {} } = pod.metadata;
       if (labels[Label.name] !== 'nova' || !hasRelease(pod, release)) continue;
@@ -40,14 +41,14 @@ async function recordUpgrade(release: string): Promise<string[]> {
 
 /** Makes the version check fail as it does for a compute node that is down. Returns a function that ends the fault. */
 const reportOutdatedCompute = () =>
-  cloud.world.behave((pod) => pod.metadata.name.startsWith('c-nova-compute-versions'), {
+  cloud.world.overridePodBehavior((pod) => pod.metadata.name.startsWith('c-nova-compute-versions'), {
     exitCode: 1,
     log: 'nova-compute has not started with the new release on: node-3',
   });
 
 beforeEach(async () => {
   const spec = { release: '2025.2', ovnNetwork: {}, nova: { virtType: 'fake', computeReplicas: 2 } };
-  cloud = await readyCloud([['OpenStackControlPlane', 'c', spec]], { delays: 'real-looking' });
+  cloud = await createReadyCluster([['OpenStackControlPlane', 'c', spec]], { delays: 'real-looking' });
   operator = await cloud.start();
 });
 afterEach(() => {
@@ -77,7 +78,7 @@ describe('A Nova upgrade', () => {
   it('names an outdated compute node and does not migrate data until that node is upgraded', async () => {
     const endFault = reportOutdatedCompute();
     await setRelease('2026.1');
-    await until(() => conditionOf(nova(), 'Stalled')?.status === 'True');
+    await waitFor(() => conditionOf(nova(), 'Stalled')?.status === 'True');
     expect(conditionOf(nova(), 'Stalled')).toMatchObject({
       reason: 'JobFailed',
       message: mentioning('Job/c-nova-compute-versions', 'node-3'),
@@ -85,20 +86,20 @@ describe('A Nova upgrade', () => {
     expect(conditionOf(nova(), 'Available')?.status).toBe('True');
     expect(hasRelease(cloud.get(Builtin.Job, 'c-nova-online-migrations'), '2026.1')).toBe(false);
     endFault();
-    await until(() => isUpgraded('2026.1'));
+    await waitFor(() => isUpgraded('2026.1'));
   });
 
   it('does not start while the online data migrations of the previous upgrade are pending', async () => {
     const endFault = reportOutdatedCompute();
     await setRelease('2026.1');
-    await until(() => hasRelease(cloud.get(Builtin.Deployment, 'c-nova-api'), '2026.1'));
+    await waitFor(() => hasRelease(cloud.get(Builtin.Deployment, 'c-nova-api'), '2026.1'));
     await setRelease('2026.2');
-    await until(() => conditionOf(nova(), 'Stalled')?.reason === 'IncompatibleRelease');
+    await waitFor(() => conditionOf(nova(), 'Stalled')?.reason === 'IncompatibleRelease');
     expect(hasRelease(cloud.get(Builtin.Job, 'c-nova-db-sync'), '2026.1')).toBe(true);
     endFault();
     for (const release of ['2026.1', '2026.2']) {
       await setRelease(release);
-      await until(() => isUpgraded(release));
+      await waitFor(() => isUpgraded(release));
     }
   });
 });
@@ -111,17 +112,17 @@ it.each([
   },
 ])('Nova still rejects a rollback $when if its Deployments are deleted', async ({ isReached }) => {
   await setRelease('2026.1');
-  await until(isReached);
+  await waitFor(isReached);
   operator.kill();
   await setRelease('2025.2');
   await cloud.admin.mergePatch(cloud.typeOf('Nova'), { namespace, name: 'c-nova' }, { spec: { release: '2025.2' } });
   for (const id of controlServices) await cloud.admin.delete(Builtin.Deployment, { namespace, name: `c-nova-${id}` });
   operator = await cloud.start();
   const conductor = () => cloud.get(Builtin.Deployment, 'c-nova-conductor');
-  await until(() => conductor() !== undefined || conditionOf(nova(), 'Stalled')?.reason === 'IncompatibleRelease');
+  await waitFor(() => conductor() !== undefined || conditionOf(nova(), 'Stalled')?.reason === 'IncompatibleRelease');
   expect(conductor()).toBeUndefined();
   await setRelease('2026.1');
-  await until(() => isUpgraded('2026.1'));
+  await waitFor(() => isUpgraded('2026.1'));
 });
 
 it('A new Nova does not check compute versions or restart its control services', () => {

@@ -1,61 +1,87 @@
 import type { z } from 'zod';
-import { answerForms } from './engine/answers.ts';
-import type { Child, Files } from './engine/child.ts';
+import { jobOutputPatterns } from './engine/answers.ts';
+import type { ManagedResource, FileTemplates } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
 import { tlsPort } from './engine/reached.ts';
-import { childName, type Scope } from './engine/scope.ts';
+import { managedResourceName, type RenderContext } from './engine/scope.ts';
 import { applicationCredential } from './parts/access/application-credential.ts';
-import { brokerUser, brokerUserRemoval } from './parts/access/broker-user.ts';
-import { granted, revoked, secretFor, type Credential } from './parts/access/credential.ts';
-import { consoleProxy, consoleSecrets, consoleService, vncPort } from './parts/openstack/consoles.ts';
-import { novaRules, novaSpec as spec, novaStatus } from './parts/openstack/nova-spec.ts';
-import { acceptedData, onDatabase, trustedIdentity } from './parts/data/database.ts';
-import { upgradeCheckScript } from './parts/openstack/cell-scripts.ts';
-import { databaseSecrets } from './parts/data/secret.ts';
-import { configFiles, sourceOf } from './parts/data/config.ts';
-import { volumesOf } from './parts/data/volume.ts';
-import { countOf, counted, nodesStatusOf } from './parts/nodes/counted.ts';
-import { computesWithoutNetwork } from './parts/nodes/network-label.ts';
-import { hostJobs } from './parts/nodes/nova-hosts.ts';
-import { computeHosts, computeNode, computeNodes, hasEveryNode } from './parts/nodes/nova-node.ts';
-import { apiColumn, apiStatusOf, serviceUrl } from './parts/openstack/api.ts';
-import { otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
-import { apiCertificate, certificateConditions } from './parts/tls/api-certificate.ts';
-import { portsOf } from './parts/tls/api-tls.ts';
-import { missingIdentity, servicePassword } from './parts/openstack/identity.ts';
-import { messagingPorts, messagingSecret, messagingUse } from './parts/openstack/messaging.ts';
-import { conf, novaDatabases, novaFiles, ports, serverOf } from './parts/openstack/nova-files.ts';
+import { rabbitmqUserCredential, rabbitmqUserRemovalJob } from './parts/access/broker-user.ts';
+import { withGrantJobs, revokeJobs, credentialSecret, type RotatableCredential } from './parts/access/credential.ts';
 import {
-  computeVersionsJob,
+  consoleProxyContainer,
+  consoleCertificateSecrets,
+  consoleProxyService,
+  noVncProxyPort,
+} from './parts/openstack/consoles.ts';
+import { novaValidationRules, novaSpecSchema as spec, novaStatusSchema } from './parts/openstack/nova-spec.ts';
+import { checkpointPatchForAcceptedData, databaseJobMutex, verifyDatabaseDataID } from './parts/data/database.ts';
+import { novaUpgradeCheckScript } from './parts/openstack/cell-scripts.ts';
+import { databasePasswordSecrets } from './parts/data/secret.ts';
+import { configSecret, configSourceDigest } from './parts/data/config.ts';
+import { perReplicaVolumes } from './parts/data/volume.ts';
+import { countReadyNodes, nodeAvailabilityCondition, toNodesStatus } from './parts/nodes/counted.ts';
+import { findComputesWithoutNetwork } from './parts/nodes/network-label.ts';
+import { computeHostJobs } from './parts/nodes/nova-hosts.ts';
+import {
+  listReadyComputeHosts,
+  computeNodeDaemonSet,
+  listNodesWithComputePod,
+  hasComputePodOnEveryNode,
+} from './parts/nodes/nova-node.ts';
+import { apiEndpointColumn, buildApiStatus, ownServiceUrl } from './parts/openstack/api.ts';
+import { onKeystoneDataReplaced, type CatalogEntry } from './parts/openstack/catalog.ts';
+import { apiCertificateResources, certificateExpiryConditions } from './parts/tls/api-certificate.ts';
+import { apiPortsForTlsMode } from './parts/tls/api-tls.ts';
+import { checkKeystoneExists, servicePasswordSecret } from './parts/openstack/identity.ts';
+import { messagingProbePorts, externalMessageQueueSecret, messagingDependency } from './parts/openstack/messaging.ts';
+import {
+  novaConfigPath,
+  novaDatabaseNames,
+  renderNovaConfigFiles,
+  novaApiPorts,
+  novaUwsgiFileName,
+} from './parts/openstack/nova-files.ts';
+import {
+  computeVersionCheckJob,
   hasRunLaterRelease,
-  onlineMigrations,
+  onlineDataMigrationResources,
   rpcPinEnv,
-  unfinishedUpgrade,
+  checkPreviousUpgradeFinished,
   upgradedAfter,
   withReleaseRecorded,
 } from './parts/openstack/nova-upgrade.ts';
-import { missingChassisAddress, withChassis } from './parts/openstack/pretended-chassis.ts';
-import { catalogStep, cleanUpFor, databaseStep, schemaStep } from './parts/openstack/steps.ts';
-import { optional } from './parts/optional.ts';
-import { ingressPolicy } from './parts/pods/network-policy.ts';
-import { budget } from './parts/pods/budget.ts';
-import { job } from './parts/pods/job.ts';
-import { directPod, siblingImage, type Mount, type Program } from './parts/pods/pod-spec.ts';
-import { podsOf } from './parts/pods/pods.ts';
-import { bin, configMounts, connectedProbes } from './parts/pods/program.ts';
-import { service } from './parts/pods/service.ts';
-import { uwsgiProgram } from './parts/pods/uwsgi.ts';
-import { statefulSet } from './parts/pods/stateful-set.ts';
-import { deployment } from './parts/pods/workload.ts';
-import { clearing } from './parts/tls/error-queue.ts';
-import { serviceUses } from './parts/spec.ts';
+import { checkFakeChassisAddress, withFakeChassisSidecar } from './parts/openstack/pretended-chassis.ts';
+import {
+  catalogRegistrationStep,
+  serviceCleanUpJobs,
+  databaseCreationStep,
+  schemaMigrationStep,
+} from './parts/openstack/steps.ts';
+import { optionalResource } from './parts/optional.ts';
+import { ingressNetworkPolicy } from './parts/pods/network-policy.ts';
+import { podDisruptionBudget } from './parts/pods/budget.ts';
+import { jobResource } from './parts/pods/job.ts';
+import {
+  restrictedPodSpec,
+  relatedServiceImage,
+  type ContainerMount,
+  type ContainerOptions,
+} from './parts/pods/pod-spec.ts';
+import { listComponentPods } from './parts/pods/pods.ts';
+import { kollaVenvBinary, configFileMounts, tcpConnectedProbes } from './parts/pods/program.ts';
+import { serviceResource } from './parts/pods/service.ts';
+import { uwsgiContainerOptions } from './parts/pods/uwsgi.ts';
+import { statefulSetResource } from './parts/pods/stateful-set.ts';
+import { deploymentResource } from './parts/pods/workload.ts';
+import { opensslErrorWorkaround } from './parts/tls/error-queue.ts';
+import { commonServiceDependencies } from './parts/spec.ts';
 
 type Spec = z.output<typeof spec>;
 
-const user = 42436;
+const serviceUid = 42436;
 
 /** What runs of it besides computes, and by which image. */
-const controls = {
+const controlServiceImages = {
   conductor: 'nova-conductor',
   scheduler: 'nova-scheduler',
   api: 'nova-api',
@@ -63,291 +89,340 @@ const controls = {
   novncproxy: 'nova-novncproxy',
 } as const;
 
-const imageOf = (scope: Scope<Spec>, name: string): string => siblingImage(scope, 'nova-api', name);
-const image = (scope: Scope<Spec>): string => imageOf(scope, 'nova-api');
+const novaImage = (scope: RenderContext<Spec>, name: string): string => relatedServiceImage(scope, 'nova-api', name);
+const image = (scope: RenderContext<Spec>): string => novaImage(scope, 'nova-api');
 
-const entry: CatalogEntry<Spec> = {
+const catalogEntry: CatalogEntry<Spec> = {
   type: 'compute',
   name: 'nova',
   roles: ['admin', 'service'],
-  url: endpoint,
+  url: internalEndpoint,
 };
 
-const cellSetup: Child<Spec> = job<Spec>({
+const cellSetupJob: ManagedResource<Spec> = jobResource<Spec>({
   id: 'cell-setup',
-  alone: onDatabase,
-  key: (scope) => {
-    const database = trustedIdentity(scope);
+  mutex: databaseJobMutex,
+  inputs: (scope) => {
+    const database = verifyDatabaseDataID(scope);
     return typeof database === 'string' ? { database, cell: scope.cr.spec.cellName } : database;
   },
-  says: { what: 'the UUID of the Nova cell', form: answerForms.uuid },
-  program: (scope) => managing(scope, 'cell-setup', 'cell.sh', { CELL: scope.cr.spec.cellName }),
+  output: { description: 'the UUID of the Nova cell', pattern: jobOutputPatterns.uuid },
+  container: (scope) => novaManageContainer(scope, 'cell-setup', 'cell.sh', { CELL: scope.cr.spec.cellName }),
 });
 
-const compute: Child<Spec> = statefulSet<Spec>({
+const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
   id: 'compute',
-  service: (scope) => childName(scope, 'compute'),
-  replicas: computesOf,
-  image: (scope) => imageOf(scope, 'nova-compute'),
+  service: (scope) => managedResourceName(scope, 'compute'),
+  replicas: fakeComputeReplicas,
+  image: (scope) => novaImage(scope, 'nova-compute'),
   storage: () => ({ size: '1Gi' }),
-  isAside: true,
-  config: (scope) => sourceOf(scope, files, 'nova-compute.conf'),
+  isAuxiliary: true,
+  config: (scope) => configSourceDigest(scope, renderConfigFiles, 'nova-compute.conf'),
   pod: (scope) => {
-    const program = { image: imageOf(scope, 'nova-compute'), user };
-    const pod = directPod(scope, {
-      ...program,
+    const baseContainer = { image: novaImage(scope, 'nova-compute'), user: serviceUid };
+    const pod = restrictedPodSpec(scope, {
+      ...baseContainer,
       name: 'compute',
-      ...listening(scope, 'compute', [
-        ...configMounts(scope, { [conf]: 'nova-compute.conf' }),
+      ...rpcServerContainer(scope, 'compute', [
+        ...configFileMounts(scope, { [novaConfigPath]: 'nova-compute.conf' }),
         // Its identity lies there, and must never be another.
-        { at: '/var/lib/nova', volume: 'data' },
+        { path: '/var/lib/nova', volume: 'data' },
       ]),
-      placement: scope.cr.spec,
+      scheduling: scope.cr.spec,
     });
-    return withChassis(scope, pod, program);
+    return withFakeChassisSidecar(scope, pod, baseContainer);
   },
 });
 
-const onNodes: Child<Spec> = computeNode<Spec>({ files, ports: messagingPorts });
+const libvirtComputes: ManagedResource<Spec> = computeNodeDaemonSet<Spec>({
+  files: renderConfigFiles,
+  ports: messagingProbePorts,
+});
 
 /** Those that are wanted of the two. */
-const computes: Child<Spec> = { ...compute, look: (scope) => (pretends(scope) ? compute : onNodes).look(scope) };
+const activeComputes: ManagedResource<Spec> = {
+  ...fakeComputes,
+  observe: (scope) => (usesFakeDriver(scope) ? fakeComputes : libvirtComputes).observe(scope),
+};
 
-const computing = [
-  optional(compute, (scope) => unlessPretends(scope, true)),
-  optional(onNodes, (scope) => unlessPretends(scope, false)),
+const computeWorkloads = [
+  optionalResource(fakeComputes, (scope) => skipForOtherDriver(scope, true)),
+  optionalResource(libvirtComputes, (scope) => skipForOtherDriver(scope, false)),
 ];
 
-const rpcServers = [daemon('conductor'), daemon('scheduler')];
+const rpcServers = [rpcServerDeployment('conductor'), rpcServerDeployment('scheduler')];
 
 const frontends = [
-  api('api', ports.api),
-  api('metadata', ports.metadata),
-  control('novncproxy', (scope) => {
-    const proxy = consoleProxy(scope, conf);
-    return { ...proxy, mounts: [...mounts(scope), ...proxy.mounts] };
+  apiDeployment('api', novaApiPorts.api),
+  apiDeployment('metadata', novaApiPorts.metadata),
+  controlServiceDeployment('novncproxy', (scope) => {
+    const proxy = consoleProxyContainer(scope, novaConfigPath);
+    return { ...proxy, mounts: [...serviceMounts(scope), ...proxy.mounts] };
   }),
 ];
 
-const controlling = [...rpcServers, ...frontends.map((each) => upgradedAfter(rpcServers, each))].map(
-  withReleaseRecorded,
-);
+const controlServiceWorkloads = [
+  ...rpcServers,
+  ...frontends.map((frontend) => upgradedAfter(rpcServers, frontend)),
+].map(withReleaseRecorded);
 
-const upgrade = {
-  controlServices: controlling,
-  computes,
-  container: (scope: Scope<Spec>) => ({ image: image(scope), user, mounts: mounts(scope) }),
+const upgradeOptions = {
+  controlServices: controlServiceWorkloads,
+  computes: activeComputes,
+  container: (scope: RenderContext<Spec>) => ({ image: image(scope), user: serviceUid, mounts: serviceMounts(scope) }),
 };
 
-const credentials: readonly Credential<Spec>[] = [applicationCredential, brokerUser('service', 'compute')];
+const credentials: readonly RotatableCredential<Spec>[] = [
+  applicationCredential,
+  rabbitmqUserCredential('service', 'compute'),
+];
 
 /** Nova: servers, and the computes that they run on. */
 export const nova = defineKind(
   {
     kind: 'Nova',
     plural: 'novas',
-    about: 'Nova deploys the OpenStack Compute service, which schedules and runs instances on compute nodes.',
+    description: 'Nova deploys the OpenStack Compute service, which schedules and runs instances on compute nodes.',
     spec,
-    status: novaStatus,
-    columns: [{ name: 'Compute-Nodes', jsonPath: '.status.computes' }, apiColumn],
-    rules: novaRules,
+    status: novaStatusSchema,
+    columns: [{ name: 'Compute-Nodes', jsonPath: '.status.computes' }, apiEndpointColumn],
+    rules: novaValidationRules,
   },
   {
     version: 1,
-    scales: 'api',
-    api: { port: ports.api },
-    recordOn: 'db-password',
-    uses: {
-      ...serviceUses,
-      messaging: messagingUse,
+    scaleTarget: 'api',
+    api: { port: novaApiPorts.api },
+    checkpointSecret: 'db-password',
+    dependencies: {
+      ...commonServiceDependencies,
+      messaging: messagingDependency,
       placement: { kind: 'Placement', ref: (cr: Spec) => cr.placementRef },
       images: { kind: 'Glance', ref: (cr: Spec) => cr.glanceRef },
       network: { kind: 'Neutron', ref: (cr: Spec) => cr.neutronRef },
     },
-    reached: { anybody: [ports.api, tlsPort(ports.api), vncPort], nodes: [ports.metadata, tlsPort(ports.metadata)] },
+    allowFrom: {
+      publicPorts: [novaApiPorts.api, tlsPort(novaApiPorts.api), noVncProxyPort],
+      nodes: [novaApiPorts.metadata, tlsPort(novaApiPorts.metadata)],
+    },
     steps: {
       SecretsReady: {
-        about: 'The Secrets that contain the passwords and configuration files of the service exist.',
-        apply: [
-          ingressPolicy<Spec>(),
-          ...databaseSecrets<Spec>(),
-          messagingSecret<Spec>(),
-          servicePassword<Spec>(),
-          ...credentials.map(secretFor),
-          ...consoleSecrets,
-          ...apiCertificate('api', 'metadata', 'novncproxy'),
-          configFiles<Spec>({
+        description: 'The Secrets that contain the passwords and configuration files of the service exist.',
+        resources: [
+          ingressNetworkPolicy<Spec>(),
+          ...databasePasswordSecrets<Spec>(),
+          externalMessageQueueSecret<Spec>(),
+          servicePasswordSecret<Spec>(),
+          ...credentials.map(credentialSecret),
+          ...consoleCertificateSecrets,
+          ...apiCertificateResources('api', 'metadata', 'novncproxy'),
+          configSecret<Spec>({
             id: 'config',
-            files,
-            unless: (scope) =>
-              missingIdentity(scope) ?? (scope.cr.spec.virtType === 'fake' ? missingChassisAddress(scope) : undefined),
+            files: renderConfigFiles,
+            blocker: (scope) =>
+              checkKeystoneExists(scope) ??
+              (scope.cr.spec.virtType === 'fake' ? checkFakeChassisAddress(scope) : undefined),
           }),
         ],
       },
-      DBCreated: databaseStep<Spec>(novaDatabases),
-      DBSynced: schemaStep<Spec>({
+      DBCreated: databaseCreationStep<Spec>(novaDatabaseNames),
+      DBSynced: schemaMigrationStep<Spec>({
         image,
-        plain: novaDatabases,
-        status: () => [bin('python3'), '-c', upgradeCheckScript, bin('nova-status'), '--config-file', conf],
-        upgradeBlocker: unfinishedUpgrade,
+        baseNames: novaDatabaseNames,
+        statusCommand: () => [
+          kollaVenvBinary('python3'),
+          '-c',
+          novaUpgradeCheckScript,
+          kollaVenvBinary('nova-status'),
+          '--config-file',
+          novaConfigPath,
+        ],
+        upgradeBlocker: checkPreviousUpgradeFinished,
         hasRunLaterRelease,
-        program: (scope) => managing(scope, 'db-sync', 'schema.sh'),
-        counts: (scope) => Object.fromEntries(Object.entries(controls).map(([id, name]) => [id, imageOf(scope, name)])),
+        container: (scope) => novaManageContainer(scope, 'db-sync', 'schema.sh'),
+        rollbackGuardImages: (scope) =>
+          Object.fromEntries(Object.entries(controlServiceImages).map(([id, name]) => [id, novaImage(scope, name)])),
       }),
       CellReady: {
-        about:
+        description:
           'The Nova cell (a group of compute hosts that share a database and a message queue) is registered in the Nova API database.',
-        needs: ['database'],
-        apply: [cellSetup],
+        dependsOn: ['database'],
+        resources: [cellSetupJob],
       },
       Deployed: {
-        about: 'The Nova APIs, the scheduler and the conductor are running and ready.',
-        needs: ['database', 'cache', 'identity', 'messaging'],
-        apply: [
-          service<Spec>({
+        description: 'The Nova APIs, the scheduler and the conductor are running and ready.',
+        dependsOn: ['database', 'cache', 'identity', 'messaging'],
+        resources: [
+          serviceResource<Spec>({
             id: 'api-service',
             suffix: 'api',
-            to: 'api',
-            ports: ({ cr }) => portsOf(cr.spec, ports.api),
+            workloadId: 'api',
+            ports: ({ cr }) => apiPortsForTlsMode(cr.spec, novaApiPorts.api),
           }),
-          service<Spec>({
+          serviceResource<Spec>({
             id: 'metadata-service',
             suffix: 'metadata',
-            to: 'metadata',
-            ports: ({ cr }) => portsOf(cr.spec, ports.metadata),
+            workloadId: 'metadata',
+            ports: ({ cr }) => apiPortsForTlsMode(cr.spec, novaApiPorts.metadata),
           }),
-          consoleService,
-          ...Object.keys(controls).map((of) => budget<Spec>({ of, replicas: (cr) => cr.replicas })),
-          ...granted(credentials, controlling),
+          consoleProxyService,
+          ...Object.keys(controlServiceImages).map((of) =>
+            podDisruptionBudget<Spec>({ workloadId: of, replicas: (cr) => cr.replicas }),
+          ),
+          ...withGrantJobs(credentials, controlServiceWorkloads),
         ],
       },
-      Bootstrapped: catalogStep<Spec>(entry),
+      Bootstrapped: catalogRegistrationStep<Spec>(catalogEntry),
       ComputesReady: {
-        about: 'All compute hosts are mapped to the Nova cell, and the online data migrations have completed.',
-        needs: ['database', 'identity', 'messaging', 'placement'],
-        apply: [
-          ...onlineMigrations<Spec>(upgrade),
-          service<Spec>({
+        description: 'All compute hosts are mapped to the Nova cell, and the online data migrations have completed.',
+        dependsOn: ['database', 'identity', 'messaging', 'placement'],
+        resources: [
+          ...onlineDataMigrationResources<Spec>(upgradeOptions),
+          serviceResource<Spec>({
             id: 'compute-service',
             suffix: 'compute',
-            to: 'compute',
+            workloadId: 'compute',
             ports: { none: 8888 },
             headless: true,
           }),
-          ...computing,
-          volumesOf<Spec>({
+          ...computeWorkloads,
+          perReplicaVolumes<Spec>({
             id: 'compute-data',
             component: 'compute',
-            of: (scope) => childName(scope, 'compute'),
-            replicas: computesOf,
+            statefulSetName: (scope) => managedResourceName(scope, 'compute'),
+            replicas: fakeComputeReplicas,
             storage: () => ({ size: '1Gi' }),
           }),
-          ...hostJobs<Spec>({ computes, wanted: hostsOf, there, isComplete, program: managing, url: endpoint }),
-          computeVersionsJob<Spec>(upgrade),
-          ...revoked(credentials, [...controlling, ...computing]),
+          ...computeHostJobs<Spec>({
+            computes: activeComputes,
+            desiredHosts: desiredComputeHosts,
+            presentHosts: presentComputeHosts,
+            isComplete: areAllComputesReady,
+            buildContainer: novaManageContainer,
+            apiUrl: internalEndpoint,
+          }),
+          computeVersionCheckJob<Spec>(upgradeOptions),
+          ...revokeJobs(credentials, [...controlServiceWorkloads, ...computeWorkloads]),
         ],
       },
     },
-    cleanUp: [...cleanUpFor<Spec>(), brokerUserRemoval()],
-    rebase: [acceptedData, otherCatalog],
-    conditions: (scope) => [computesAvailable(scope), ...certificateConditions(scope)],
+    cleanUp: [...serviceCleanUpJobs<Spec>(), rabbitmqUserRemovalJob()],
+    onDataReplaced: [checkpointPatchForAcceptedData, onKeystoneDataReplaced],
+    conditions: (scope) => [computesAvailableCondition(scope), ...certificateExpiryConditions(scope)],
     status: (scope) => ({
       ...computeStatus(scope),
-      ...apiStatusOf(scope, endpoint(scope)),
-      ...(scope.record.jobOutputs['cell-setup'] === undefined
+      ...buildApiStatus(scope, internalEndpoint(scope)),
+      ...(scope.checkpoint.jobOutputs['cell-setup'] === undefined
         ? {}
-        : { cellUUID: scope.record.jobOutputs['cell-setup'] }),
+        : { cellUUID: scope.checkpoint.jobOutputs['cell-setup'] }),
     }),
   },
 );
 
-const computesAvailable = counted<Spec>({
+const computesAvailableCondition = nodeAvailabilityCondition<Spec>({
   type: 'ComputesAvailable',
-  many: 'compute hosts',
-  without: 'Instances cannot be started',
-  child: (scope) => (pretends(scope) ? compute : onNodes),
-  unusable: computesWithoutNetwork,
+  pluralNoun: 'compute hosts',
+  impact: 'Instances cannot be started',
+  workload: (scope) => (usesFakeDriver(scope) ? fakeComputes : libvirtComputes),
+  unusable: findComputesWithoutNetwork,
 });
 
-function computeStatus(scope: Scope<Spec>) {
-  const count = countOf(scope, pretends(scope) ? compute : onNodes, computesWithoutNetwork(scope)?.nodes);
-  return { computes: `${count.ready}/${count.total}`, ...(pretends(scope) ? {} : { nodes: nodesStatusOf(count) }) };
+function computeStatus(scope: RenderContext<Spec>) {
+  const count = countReadyNodes(
+    scope,
+    usesFakeDriver(scope) ? fakeComputes : libvirtComputes,
+    findComputesWithoutNetwork(scope)?.nodes,
+  );
+  return {
+    computes: `${count.ready}/${count.total}`,
+    ...(usesFakeDriver(scope) ? {} : { nodes: toNodesStatus(count) }),
+  };
 }
 
-function endpoint(scope: Scope<Spec>): string {
-  return `${serviceUrl(scope, 'api', ports.api)}/v2.1`;
+function internalEndpoint(scope: RenderContext<Spec>): string {
+  return `${ownServiceUrl(scope, 'api', novaApiPorts.api)}/v2.1`;
 }
 
-function computesOf(cr: Spec): number {
+function fakeComputeReplicas(cr: Spec): number {
   return cr.virtType === 'fake' ? (cr.computeReplicas ?? 1) : 0;
 }
 
-function pretends(scope: Scope<Spec>): boolean {
+function usesFakeDriver(scope: RenderContext<Spec>): boolean {
   return scope.cr.spec.virtType === 'fake';
 }
 
-function unlessPretends(scope: Scope<Spec>, wanted: boolean) {
-  if (pretends(scope) === wanted) return undefined;
+function skipForOtherDriver(scope: RenderContext<Spec>, requiresFakeDriver: boolean) {
+  if (usesFakeDriver(scope) === requiresFakeDriver) return undefined;
   return {
     reason: 'NotNeeded',
-    message: wanted
+    message: requiresFakeDriver
       ? 'Simulated compute hosts are not needed, because spec.virtType selects a real hypervisor'
       : "Compute Pods on nodes are not needed, because spec.virtType is 'fake', which simulates the compute hosts",
   };
 }
 
 /** Names of the computes, as Nova knows them. */
-function hostsOf(scope: Scope<Spec>): string[] {
-  if (!pretends(scope)) return computeHosts(scope);
-  return Array.from({ length: computesOf(scope.cr.spec) }, (_, ordinal) => `${childName(scope, 'compute')}-${ordinal}`);
+function desiredComputeHosts(scope: RenderContext<Spec>): string[] {
+  if (!usesFakeDriver(scope)) return listReadyComputeHosts(scope);
+  return Array.from(
+    { length: fakeComputeReplicas(scope.cr.spec) },
+    (_, ordinal) => `${managedResourceName(scope, 'compute')}-${ordinal}`,
+  );
 }
 
 /** Those that have a Pod, or are to have one. */
-function there(scope: Scope<Spec>): string[] {
-  if (!pretends(scope)) return computeNodes(scope);
-  return [...hostsOf(scope), ...podsOf(scope, 'compute').map(({ metadata }) => metadata.name)];
+function presentComputeHosts(scope: RenderContext<Spec>): string[] {
+  if (!usesFakeDriver(scope)) return listNodesWithComputePod(scope);
+  return [...desiredComputeHosts(scope), ...listComponentPods(scope, 'compute').map(({ metadata }) => metadata.name)];
 }
 
-function isComplete(scope: Scope<Spec>): boolean {
-  const { is, reason } = computes.look(scope);
-  return is === 'ready' && reason === 'Available' && (pretends(scope) || hasEveryNode(scope));
+function areAllComputesReady(scope: RenderContext<Spec>): boolean {
+  const { health, reason } = activeComputes.observe(scope);
+  return health === 'ready' && reason === 'Available' && (usesFakeDriver(scope) || hasComputePodOnEveryNode(scope));
 }
 
-function mounts(scope: Scope<Spec>): Mount[] {
-  return [...configMounts(scope, { [conf]: 'nova.conf' }), { at: '/var/lib/nova', empty: true }];
+function serviceMounts(scope: RenderContext<Spec>): ContainerMount[] {
+  return [...configFileMounts(scope, { [novaConfigPath]: 'nova.conf' }), { path: '/var/lib/nova', empty: true }];
 }
 
 /** A script around `nova-manage`. */
-function managing(scope: Scope<Spec>, name: string, script: string, env: Record<string, string> = {}): Program {
+function novaManageContainer(
+  scope: RenderContext<Spec>,
+  name: string,
+  script: string,
+  env: Record<string, string> = {},
+): ContainerOptions {
   return {
     name,
     image: image(scope),
-    user,
+    user: serviceUid,
     command: ['sh', `/etc/nova/${script}`],
     env,
-    mounts: [...mounts(scope), { at: `/etc/nova/${script}`, secret: childName(scope, 'config'), file: script }],
+    mounts: [
+      ...serviceMounts(scope),
+      { path: `/etc/nova/${script}`, secret: managedResourceName(scope, 'config'), file: script },
+    ],
   };
 }
 
-function control(
-  id: keyof typeof controls,
-  program: (scope: Scope<Spec>) => Omit<Program, 'name' | 'image' | 'user'>,
-  ...reads: readonly string[]
-): Child<Spec> {
-  return deployment<Spec>({
+function controlServiceDeployment(
+  id: keyof typeof controlServiceImages,
+  buildContainer: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name' | 'image' | 'user'>,
+  ...extraConfigFiles: readonly string[]
+): ManagedResource<Spec> {
+  return deploymentResource<Spec>({
     id,
     drainsConnections: true,
     replicas: (cr) => cr.replicas,
-    image: (scope) => imageOf(scope, controls[id]),
-    ...(id === 'novncproxy' ? { isAside: true } : {}),
-    config: (scope) => sourceOf(scope, files, 'nova.conf', ...reads),
+    image: (scope) => novaImage(scope, controlServiceImages[id]),
+    ...(id === 'novncproxy' ? { isAuxiliary: true } : {}),
+    config: (scope) => configSourceDigest(scope, renderConfigFiles, 'nova.conf', ...extraConfigFiles),
     pod: (scope) => {
-      const container = program(scope);
-      return directPod(scope, {
+      const container = buildContainer(scope);
+      return restrictedPodSpec(scope, {
         name: id,
-        image: imageOf(scope, controls[id]),
-        user,
-        placement: scope.cr.spec,
+        image: novaImage(scope, controlServiceImages[id]),
+        user: serviceUid,
+        scheduling: scope.cr.spec,
         ...container,
         env: { ...container.env, ...rpcPinEnv(scope) },
       });
@@ -356,38 +431,48 @@ function control(
 }
 
 /** A program that is called by RPC. */
-function listening(scope: Scope<Spec>, id: string, own: readonly Mount[], variables: Program['env'] = {}) {
-  const cleared = clearing(scope, 'nova');
+function rpcServerContainer(
+  scope: RenderContext<Spec>,
+  id: string,
+  serviceVolumeMounts: readonly ContainerMount[],
+  extraEnv: ContainerOptions['env'] = {},
+) {
+  const sslWorkaround = opensslErrorWorkaround(scope, 'nova');
   return {
-    command: [bin(`nova-${id}`), '--config-file', conf],
-    env: { ...variables, ...cleared.env },
-    ...connectedProbes(...messagingPorts(scope)),
-    mounts: [...own, ...cleared.mounts],
+    command: [kollaVenvBinary(`nova-${id}`), '--config-file', novaConfigPath],
+    env: { ...extraEnv, ...sslWorkaround.env },
+    ...tcpConnectedProbes(...messagingProbePorts(scope)),
+    mounts: [...serviceVolumeMounts, ...sslWorkaround.mounts],
   };
 }
 
-function daemon(id: 'conductor' | 'scheduler'): Child<Spec> {
-  return control(id, (scope) => {
+function rpcServerDeployment(id: 'conductor' | 'scheduler'): ManagedResource<Spec> {
+  return controlServiceDeployment(id, (scope) => {
     // By the name of its Pod, each rollout would leave one more in Nova's list of services that is down for ever.
-    const env = { OS_DEFAULT__HOST: childName(scope, id) };
-    return { ...listening(scope, id, mounts(scope), env), requests: { memory: '256Mi' } };
+    const env = { OS_DEFAULT__HOST: managedResourceName(scope, id) };
+    return { ...rpcServerContainer(scope, id, serviceMounts(scope), env), requests: { memory: '256Mi' } };
   });
 }
 
-function api(id: 'api' | 'metadata', port: number): Child<Spec> {
-  const program = (scope: Scope<Spec>) => {
-    const server = uwsgiProgram(scope, { directory: '/etc/nova', port, answers: { up: '/' }, ini: serverOf(id) });
+function apiDeployment(id: 'api' | 'metadata', port: number): ManagedResource<Spec> {
+  const buildContainer = (scope: RenderContext<Spec>) => {
+    const server = uwsgiContainerOptions(scope, {
+      directory: '/etc/nova',
+      port,
+      healthPaths: { startupPath: '/' },
+      ini: novaUwsgiFileName(id),
+    });
     // Only the compute API gets the larger CPU request of a highly available control plane.
     const { cpu: _, ...withoutCpu } = server.requests ?? {};
     return {
       ...server,
       ...(id === 'api' ? {} : { requests: withoutCpu }),
-      mounts: [...mounts(scope), ...server.mounts],
+      mounts: [...serviceMounts(scope), ...server.mounts],
     };
   };
-  return control(id, program, serverOf(id));
+  return controlServiceDeployment(id, buildContainer, novaUwsgiFileName(id));
 }
 
-function files(scope: Scope<Spec>): Files {
-  return novaFiles(scope, entry);
+function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
+  return renderNovaConfigFiles(scope, catalogEntry);
 }

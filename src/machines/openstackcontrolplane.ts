@@ -1,33 +1,41 @@
 import { z } from 'zod';
 import type { KubeObject } from '../kube/object.ts';
-import type { Child } from './engine/child.ts';
-import { defineKind, type Kind, type Step, type Told } from './engine/kind.ts';
-import { childName, type Scope } from './engine/scope.ts';
-import { storedStatus } from './engine/status/stored.ts';
+import type { ManagedResource } from './engine/child.ts';
+import { defineKind, type KindDefinition, type ReconcileStep, type ConditionInput } from './engine/kind.ts';
+import { managedResourceName, type RenderContext } from './engine/scope.ts';
+import { readStoredStatus } from './engine/status/stored.ts';
 import { glance } from './glance.ts';
-import { keystone, regionRule } from './keystone.ts';
+import { keystone, immutableRegionRule } from './keystone.ts';
 import { mariadb } from './mariadb.ts';
 import { memcached } from './memcached.ts';
 import { neutron } from './neutron.ts';
 import { nova } from './nova.ts';
 import { ovnNetwork } from './ovnnetwork.ts';
-import { highlyAvailable, ofClusters } from './parts/availability.ts';
-import { leastPrivilege } from './parts/access/least-privilege.ts';
-import { backendChildren, needsPlain } from './parts/tls/backend-tls.ts';
-import { authority, cloudTLS, securedBy } from './parts/tls/cloud-tls.ts';
-import { controlPlaneRules } from './parts/openstack/control-plane-rules.ts';
+import { haSpecOverrides, clusterEnabledFields } from './parts/availability.ts';
+import { leastPrivilegeField } from './parts/access/least-privilege.ts';
+import { backendTlsResources, needsPlainHttpPorts } from './parts/tls/backend-tls.ts';
+import { controlPlaneCASecret, controlPlaneTlsField, buildServiceTlsSpec } from './parts/tls/cloud-tls.ts';
+import { controlPlaneValidationRules } from './parts/openstack/control-plane-rules.ts';
 import type { MessagingSpec } from './parts/openstack/messaging.ts';
-import { endpointsOf, publicChildren } from './parts/openstack/public-endpoints.ts';
-import { publicApis, publicEndpoints } from './parts/openstack/public-spec.ts';
-import { between, inTurn, type Held } from './parts/data/in-turn.ts';
-import { newRelease, standardRelease, type Imaged } from './parts/data/releases.ts';
-import { blockOf, currentRelease, resource, ruled, standing, standingOf, type ResourcePart } from './parts/resource.ts';
-import { deletionPolicy, networkPolicy, ref, release } from './parts/spec.ts';
+import { publicEndpointSpecFields, publicEndpointResources } from './parts/openstack/public-endpoints.ts';
+import { listPublicApis, publicEndpointsSchema } from './parts/openstack/public-spec.ts';
+import { upgradeStatus, upgradeGate, type UpgradeHold } from './parts/data/in-turn.ts';
+import { releaseForNewResources, defaultRelease, type ImageSpec } from './parts/data/releases.ts';
+import {
+  embeddedSpecSchema,
+  currentComponentRelease,
+  componentResource,
+  withEmbeddedSpecRules,
+  componentStatusSchema,
+  getComponentStatus,
+  type ControlPlaneComponent,
+} from './parts/resource.ts';
+import { deletionPolicyField, networkPolicyField, dependencyRefField, releaseField } from './parts/spec.ts';
 import { placement } from './placement.ts';
 import { rabbitmq } from './rabbitmq.ts';
 
 /** What the control plane says of a service, so that its block does not. */
-const ofTheWhole = [
+const inheritedFields = [
   'mariadbRef',
   'rabbitmqRef',
   'memcachedRef',
@@ -43,34 +51,37 @@ const ofTheWhole = [
   'availability',
   'tls',
 ];
-const decided: Readonly<Record<string, readonly string[]>> = {
-  Keystone: [...ofTheWhole, 'region'],
-  Glance: [...ofTheWhole, 'storageType', 'cephPoolName'],
-  Neutron: [...ofTheWhole, 'mechanism', 'novaMetadataHost'],
-  Nova: [...ofTheWhole, 'ephemeralStorage'],
+const inheritedFieldsByKind: Readonly<Record<string, readonly string[]>> = {
+  Keystone: [...inheritedFields, 'region'],
+  Glance: [...inheritedFields, 'storageType', 'cephPoolName'],
+  Neutron: [...inheritedFields, 'mechanism', 'novaMetadataHost'],
+  Nova: [...inheritedFields, 'ephemeralStorage'],
 };
 
 /** Those with an API, by their block. */
-const services = { keystone, glance, placement, neutron, nova };
-const apis = publicApis(services);
+const apiServices = { keystone, glance, placement, neutron, nova };
+const apis = listPublicApis(apiServices);
 
 /** Fields that stored blocks have, and of which `availability` decides: no rule speaks of them here. */
-const clusterFlags = Object.values(ofClusters);
+const clusterFlags = Object.values(clusterEnabledFields);
 
-function block(kind: Kind, more: z.ZodRawShape = {}) {
-  const without = decided[kind.declaration.kind] ?? ofTheWhole;
-  const fields = blockOf(kind, without).extend(more);
-  return ruled(fields.default(fields.parse({})), kind, [...without, ...clusterFlags]);
+function componentSection(kind: KindDefinition, extraFields: z.ZodRawShape = {}) {
+  const omittedFields = inheritedFieldsByKind[kind.declaration.kind] ?? inheritedFields;
+  const fields = embeddedSpecSchema(kind, omittedFields).extend(extraFields);
+  return withEmbeddedSpecRules(fields.default(fields.parse({})), kind, [...omittedFields, ...clusterFlags]);
 }
 
-function optionalBlock(kind: Kind) {
-  return ruled(blockOf(kind, ofTheWhole).optional(), kind, [...ofTheWhole, ...clusterFlags]);
+function optionalComponentSection(kind: KindDefinition) {
+  return withEmbeddedSpecRules(embeddedSpecSchema(kind, inheritedFields).optional(), kind, [
+    ...inheritedFields,
+    ...clusterFlags,
+  ]);
 }
 
 const spec = z.strictObject({
   region: keystone.declaration.spec.shape['region'] as z.ZodDefault<z.ZodString>,
-  release: release.describe(
-    `OpenStack release of all services. To upgrade OpenStack, set this field to a newer release. If omitted, an existing control plane keeps its current release, and a new one uses the operator's default release (${standardRelease} unless the operator runs with the --release flag).`,
+  release: releaseField.describe(
+    `OpenStack release of all services. To upgrade OpenStack, set this field to a newer release. If omitted, an existing control plane keeps its current release, and a new one uses the operator's default release (${defaultRelease} unless the operator runs with the --release flag).`,
   ),
   availability: z
     .enum(['Single', 'HA'])
@@ -87,186 +98,206 @@ const spec = z.strictObject({
     .default('ovn')
     .describe('Network backend of Neutron. Only ovn is supported. Defaults to ovn.'),
   endpoints: z
-    .strictObject({ public: publicEndpoints(Object.keys(services)).optional() })
+    .strictObject({ public: publicEndpointsSchema(Object.keys(apiServices)).optional() })
     .optional()
     .describe('Settings that expose the OpenStack APIs outside the cluster.'),
-  tls: cloudTLS,
-  networkPolicy: networkPolicy.describe(
+  tls: controlPlaneTlsField,
+  networkPolicy: networkPolicyField.describe(
     'If set, the operator creates NetworkPolicies, so that each component accepts connections only from the clients that need that component. If omitted, any Pod in the cluster can connect.',
   ),
-  leastPrivilege,
-  mariadb: block(mariadb),
-  rabbitmq: block(rabbitmq),
-  memcached: block(memcached),
-  ovnNetwork: optionalBlock(ovnNetwork),
-  keystone: block(keystone),
-  glance: block(glance),
-  placement: block(placement),
-  neutron: block(neutron, {
-    ovnRef: ref('OVNNetwork', 'ovn')
+  leastPrivilege: leastPrivilegeField,
+  mariadb: componentSection(mariadb),
+  rabbitmq: componentSection(rabbitmq),
+  memcached: componentSection(memcached),
+  ovnNetwork: optionalComponentSection(ovnNetwork),
+  keystone: componentSection(keystone),
+  glance: componentSection(glance),
+  placement: componentSection(placement),
+  neutron: componentSection(neutron, {
+    ovnRef: dependencyRefField('OVNNetwork', 'ovn')
       .unwrap()
       .optional()
       .describe(
         'Name of an OVNNetwork resource that you created separately in the same namespace. Neutron uses that OVN deployment. Set either this field or spec.ovnNetwork, but not both.',
       ),
   }),
-  nova: block(nova),
-  deletionPolicy,
+  nova: componentSection(nova),
+  deletionPolicy: deletionPolicyField,
 });
 
 type Spec = z.output<typeof spec>;
-type Field =
+type ComponentField =
   'mariadb' | 'rabbitmq' | 'memcached' | 'ovnNetwork' | 'keystone' | 'glance' | 'placement' | 'neutron' | 'nova';
 
-const infrastructure: readonly Kind[] = [mariadb, rabbitmq, memcached, ovnNetwork];
+const infrastructureKinds: readonly KindDefinition[] = [mariadb, rabbitmq, memcached, ovnNetwork];
 
-function made(scope: Scope<Spec>, { type }: Kind, id: string): KubeObject | undefined {
-  return scope.lookup.get(type, { namespace: scope.namespace, name: childName(scope, id) });
+function getComponent(scope: RenderContext<Spec>, { type }: KindDefinition, id: string): KubeObject | undefined {
+  return scope.lookup.get(type, { namespace: scope.namespace, name: managedResourceName(scope, id) });
 }
 
 /** Of what all services are to be in the end. */
-function releaseOfAll(scope: Scope<Spec>): string {
+function targetRelease(scope: RenderContext<Spec>): string {
   const { spec } = scope.cr;
   return (
     spec.release ??
-    (spec.keystone as Imaged).release ??
-    currentRelease(scope, { kind: keystone, id: 'keystone' }) ??
-    currentRelease(scope, { kind: mariadb, id: 'mariadb' }) ??
-    newRelease(scope)
+    (spec.keystone as ImageSpec).release ??
+    currentComponentRelease(scope, { kind: keystone, id: 'keystone' }) ??
+    currentComponentRelease(scope, { kind: mariadb, id: 'mariadb' }) ??
+    releaseForNewResources(scope)
   );
 }
 
 /** Why a service is not of the release of all yet. */
-function heldIn(scope: Scope<Spec>, kind: Kind, id: string): Held | undefined {
-  const own = made(scope, kind, id);
-  const order = Object.entries(services);
-  const at = order.findIndex(([name]) => name === id);
-  if (own === undefined || at < 0 || isOfItsOwn(scope, id)) return undefined;
-  const there = (some: typeof order): KubeObject[] =>
-    some.flatMap(([name, one]) => (isOfItsOwn(scope, name) ? [] : (made(scope, one, name) ?? [])));
-  return inTurn(releaseOfAll(scope), own, () => ({
-    before: there(order.slice(0, at)),
-    after: there(order.slice(at + 1)),
+function findUpgradeHold(scope: RenderContext<Spec>, kind: KindDefinition, id: string): UpgradeHold | undefined {
+  const component = getComponent(scope, kind, id);
+  const order = Object.entries(apiServices);
+  const position = order.findIndex(([name]) => name === id);
+  if (component === undefined || position < 0 || hasReleaseOverride(scope, id)) return undefined;
+  const existingComponents = (entries: typeof order): KubeObject[] =>
+    entries.flatMap(([name, serviceKind]) =>
+      hasReleaseOverride(scope, name) ? [] : (getComponent(scope, serviceKind, name) ?? []),
+    );
+  return upgradeGate(targetRelease(scope), component, () => ({
+    before: existingComponents(order.slice(0, position)),
+    after: existingComponents(order.slice(position + 1)),
   }));
 }
 
 /** Its block names a release or an image. */
-function isOfItsOwn({ cr }: Scope<Spec>, id: string): boolean {
-  const { release, image } = cr.spec[id as Field] as Imaged;
+function hasReleaseOverride({ cr }: RenderContext<Spec>, id: string): boolean {
+  const { release, image } = cr.spec[id as ComponentField] as ImageSpec;
   return release !== undefined || image !== undefined;
 }
 
 /** What holds data below the services stays at the release it was made of: no release of theirs moves it. */
-function releaseIn(scope: Scope<Spec>, kind: Kind, id: string): Imaged {
-  const release = currentRelease(scope, { kind, id });
-  const exists = made(scope, kind, id) !== undefined;
+function componentReleaseFields(scope: RenderContext<Spec>, kind: KindDefinition, id: string): ImageSpec {
+  const release = currentComponentRelease(scope, { kind, id });
+  const exists = getComponent(scope, kind, id) !== undefined;
   // A recreated child starts at the release of its data.
-  if (!exists) return { release: release ?? releaseOfAll(scope) };
-  if (!infrastructure.includes(kind)) return { release: heldIn(scope, kind, id)?.at ?? releaseOfAll(scope) };
+  if (!exists) return { release: release ?? targetRelease(scope) };
+  if (!infrastructureKinds.includes(kind))
+    return { release: findUpgradeHold(scope, kind, id)?.currentRelease ?? targetRelease(scope) };
   return release === undefined ? {} : { release };
 }
 
-function availabilityIn(scope: Scope<Spec>, kind: Kind, field: Field): object {
-  const { availability, [field]: own = {} } = scope.cr.spec;
+function componentAvailabilityFields(scope: RenderContext<Spec>, kind: KindDefinition, field: ComponentField): object {
+  const { availability, [field]: section = {} } = scope.cr.spec;
   if (availability !== 'HA') return {};
-  return highlyAvailable(kind.declaration.kind, own, (name) => {
+  return haSpecOverrides(kind.declaration.kind, section, (name) => {
     const other = Object.values(phases)
       .flat()
-      .find((one) => one.kind.declaration.kind === name);
-    return other && made(scope, other.kind, other.id);
+      .find((component) => component.kind.declaration.kind === name);
+    return other && getComponent(scope, other.kind, other.id);
   });
 }
 
 /** One service of the control plane: its block in the spec, and what the control plane adds to it. */
-function part(
-  field: Field,
-  kind: Kind,
-  adds: (scope: Scope<Spec>) => object = () => ({}),
+function defineComponent(
+  field: ComponentField,
+  kind: KindDefinition,
+  additionalFields: (scope: RenderContext<Spec>) => object = () => ({}),
   id: string = field,
-): ResourcePart<Spec> {
+): ControlPlaneComponent<Spec> {
   return {
     id,
     kind,
-    held: (scope) => heldIn(scope, kind, id)?.message,
+    holdReason: (scope) => findUpgradeHold(scope, kind, id)?.message,
     spec: (scope) => {
-      const own = scope.cr.spec[field];
-      if (own === undefined) return undefined;
+      const section = scope.cr.spec[field];
+      if (section === undefined) return undefined;
       const { deletionPolicy, networkPolicy, leastPrivilege } = scope.cr.spec;
-      const least =
+      const privilegeFields =
         leastPrivilege === true && 'leastPrivilege' in kind.declaration.spec.shape ? { leastPrivilege } : {};
-      const walled = networkPolicy === undefined ? {} : { networkPolicy };
-      const madeApi = (api: keyof typeof services) => made(scope, services[api], api);
-      const secured = kind.plan.api === undefined ? {} : securedBy(scope, id, madeApi, () => needsPlain(scope, apis));
+      const networkPolicyFields = networkPolicy === undefined ? {} : { networkPolicy };
+      const getApiComponent = (api: keyof typeof apiServices) => getComponent(scope, apiServices[api], api);
+      const tlsFields =
+        kind.plan.api === undefined
+          ? {}
+          : buildServiceTlsSpec(scope, id, getApiComponent, () => needsPlainHttpPorts(scope, apis));
       return {
         deletionPolicy,
-        ...walled,
-        ...least,
-        ...secured,
-        ...releaseIn(scope, kind, id),
-        ...own,
-        ...availabilityIn(scope, kind, field),
-        ...endpointsOf(scope, apis, id),
-        ...adds(scope),
+        ...networkPolicyFields,
+        ...privilegeFields,
+        ...tlsFields,
+        ...componentReleaseFields(scope, kind, id),
+        ...section,
+        ...componentAvailabilityFields(scope, kind, field),
+        ...publicEndpointSpecFields(scope, apis, id),
+        ...additionalFields(scope),
       };
     },
   };
 }
 
-const data = (scope: Scope<Spec>) => ({
-  mariadbRef: childName(scope, 'mariadb'),
-  memcachedRef: childName(scope, 'memcached'),
+const dataStoreRefs = (scope: RenderContext<Spec>) => ({
+  mariadbRef: managedResourceName(scope, 'mariadb'),
+  memcachedRef: managedResourceName(scope, 'memcached'),
 });
-const service = (scope: Scope<Spec>) => ({ ...data(scope), keystoneRef: childName(scope, 'keystone') });
+const serviceRefs = (scope: RenderContext<Spec>) => ({
+  ...dataStoreRefs(scope),
+  keystoneRef: managedResourceName(scope, 'keystone'),
+});
 
-const queue = part('rabbitmq', rabbitmq);
+const rabbitmqComponent = defineComponent('rabbitmq', rabbitmq);
 
 /** All that would use the RabbitMQ has a message queue of its own, so that none is made. */
-function hasOwnQueues({ neutron, nova }: Spec): boolean {
-  return [neutron, nova].every((block) => (block as unknown as MessagingSpec).messageQueue.secretName !== undefined);
+function usesOnlyExternalQueues({ neutron, nova }: Spec): boolean {
+  return [neutron, nova].every(
+    (section) => (section as unknown as MessagingSpec).messageQueue.secretName !== undefined,
+  );
 }
 
 const phases = {
   Infrastructure: [
-    part('mariadb', mariadb),
-    { ...queue, spec: (scope) => (hasOwnQueues(scope.cr.spec) ? undefined : queue.spec(scope)) },
-    part('memcached', memcached),
-    part('ovnNetwork', ovnNetwork, () => ({}), 'ovn'),
+    defineComponent('mariadb', mariadb),
+    {
+      ...rabbitmqComponent,
+      spec: (scope) => (usesOnlyExternalQueues(scope.cr.spec) ? undefined : rabbitmqComponent.spec(scope)),
+    },
+    defineComponent('memcached', memcached),
+    defineComponent('ovnNetwork', ovnNetwork, () => ({}), 'ovn'),
   ],
-  Identity: [part('keystone', keystone, (scope) => ({ ...data(scope), region: scope.cr.spec.region }))],
+  Identity: [
+    defineComponent('keystone', keystone, (scope) => ({ ...dataStoreRefs(scope), region: scope.cr.spec.region })),
+  ],
   CoreServices: [
-    part('glance', glance, (scope) => ({ ...service(scope), storageType: 'pvc' })),
-    part('placement', placement, service),
-    part('neutron', neutron, (scope) => ({
-      ...service(scope),
-      rabbitmqRef: childName(scope, 'rabbitmq'),
-      ovnRef: (scope.cr.spec.neutron as { ovnRef?: string }).ovnRef ?? childName(scope, 'ovn'),
+    defineComponent('glance', glance, (scope) => ({ ...serviceRefs(scope), storageType: 'pvc' })),
+    defineComponent('placement', placement, serviceRefs),
+    defineComponent('neutron', neutron, (scope) => ({
+      ...serviceRefs(scope),
+      rabbitmqRef: managedResourceName(scope, 'rabbitmq'),
+      ovnRef: (scope.cr.spec.neutron as { ovnRef?: string }).ovnRef ?? managedResourceName(scope, 'ovn'),
       mechanism: scope.cr.spec.networkBackend,
-      novaMetadataHost: `${childName(scope, 'nova-metadata')}.${scope.namespace}.svc`,
+      novaMetadataHost: `${managedResourceName(scope, 'nova-metadata')}.${scope.namespace}.svc`,
     })),
-    part('nova', nova, (scope) => ({
-      ...service(scope),
-      rabbitmqRef: childName(scope, 'rabbitmq'),
-      placementRef: childName(scope, 'placement'),
-      glanceRef: childName(scope, 'glance'),
-      neutronRef: childName(scope, 'neutron'),
+    defineComponent('nova', nova, (scope) => ({
+      ...serviceRefs(scope),
+      rabbitmqRef: managedResourceName(scope, 'rabbitmq'),
+      placementRef: managedResourceName(scope, 'placement'),
+      glanceRef: managedResourceName(scope, 'glance'),
+      neutronRef: managedResourceName(scope, 'neutron'),
     })),
   ],
-} satisfies Record<string, readonly ResourcePart<Spec>[]>;
+} satisfies Record<string, readonly ControlPlaneComponent<Spec>[]>;
 
 /** What is made in a phase stays as its block says in every later one, and while an earlier one is not done. */
-function phase(
-  about: string,
-  parts: readonly ResourcePart<Spec>[],
-  ...more: readonly Child<Spec>[]
-): Step<Spec, never> {
-  return { about, when: 'kept', apply: [...more, ...parts.map((one) => resource<Spec>(one))] };
+function phaseStep(
+  description: string,
+  components: readonly ControlPlaneComponent<Spec>[],
+  ...extraResources: readonly ManagedResource<Spec>[]
+): ReconcileStep<Spec, never> {
+  return {
+    description,
+    order: 'kept',
+    resources: [...extraResources, ...components.map((component) => componentResource<Spec>(component))],
+  };
 }
 
 /** The condition of this type that a resource has. */
-function saidBy(live: KubeObject | undefined, wanted: string): Told[] {
-  const { conditions = [] } = (live === undefined ? undefined : storedStatus(live)) ?? {};
+function copyCondition(live: KubeObject | undefined, conditionType: string): ConditionInput[] {
+  const { conditions = [] } = (live === undefined ? undefined : readStoredStatus(live)) ?? {};
   return conditions.flatMap(({ type, status, reason, message }) =>
-    type === wanted ? [{ type, status, reason, message }] : [],
+    type === conditionType ? [{ type, status, reason, message }] : [],
   );
 }
 
@@ -276,11 +307,11 @@ export const openStackControlPlane = defineKind(
     kind: 'OpenStackControlPlane',
     plural: 'openstackcontrolplanes',
     shortNames: ['oscp'],
-    about:
+    description:
       'OpenStackControlPlane deploys a complete OpenStack cloud. It creates a custom resource for each component in dependency order: infrastructure, Keystone, and then the other services.',
     spec,
-    minimal: { ovnNetwork: {} },
-    longestName: 20,
+    minimalSpec: { ovnNetwork: {} },
+    maxNameLength: 20,
     status: z.object({
       phase: z
         .enum(['Infrastructure', 'Identity', 'CoreServices', 'Ready'])
@@ -315,55 +346,65 @@ export const openStackControlPlane = defineKind(
         .max(16)
         .optional()
         .describe('Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
-      services: z.array(standing).max(16).optional().describe('Status of each component of the control plane.'),
+      services: z
+        .array(componentStatusSchema)
+        .max(16)
+        .optional()
+        .describe('Status of each component of the control plane.'),
     }),
-    mirrors: ['publicEndpoint', 'release', 'rollback', 'progress', 'computes', 'services'],
+    aggregatedStatusFields: ['publicEndpoint', 'release', 'rollback', 'progress', 'computes', 'services'],
     columns: [
       { name: 'Release', jsonPath: '.status.release' },
       { name: 'Services', jsonPath: '.status.progress' },
       { name: 'Compute-Nodes', jsonPath: '.status.computes' },
     ],
-    rules: [regionRule, ...controlPlaneRules],
+    rules: [immutableRegionRule, ...controlPlaneValidationRules],
   },
   {
     version: 1,
     steps: {
-      InfrastructureReady: phase(
+      InfrastructureReady: phaseStep(
         'MariaDB, RabbitMQ, Memcached and OVN have each become Ready at least once.',
         phases.Infrastructure,
-        authority,
+        controlPlaneCASecret,
       ),
-      IdentityReady: phase('Keystone has become Ready at least once.', phases.Identity),
-      CoreServicesReady: phase(
+      IdentityReady: phaseStep('Keystone has become Ready at least once.', phases.Identity),
+      CoreServicesReady: phaseStep(
         'Glance, Placement, Neutron and Nova have each become Ready at least once.',
         phases.CoreServices,
       ),
       PublicEndpointsReady: {
-        about: 'The APIs are exposed outside the cluster, if spec.endpoints.public is set.',
-        when: 'at once',
-        apply: [...publicChildren(apis), ...backendChildren(apis)],
+        description: 'The APIs are exposed outside the cluster, if spec.endpoints.public is set.',
+        order: 'at once',
+        resources: [...publicEndpointResources(apis), ...backendTlsResources(apis)],
       },
     },
     conditions: (scope) => [
-      ...saidBy(made(scope, nova, 'nova'), 'ComputesAvailable'),
-      ...saidBy(made(scope, ovnNetwork, 'ovn'), 'ChassisAvailable'),
-      ...saidBy(made(scope, mariadb, 'mariadb'), 'BackedUp'),
+      ...copyCondition(getComponent(scope, nova, 'nova'), 'ComputesAvailable'),
+      ...copyCondition(getComponent(scope, ovnNetwork, 'ovn'), 'ChassisAvailable'),
+      ...copyCondition(getComponent(scope, mariadb, 'mariadb'), 'BackedUp'),
       ...Object.values(phases)
         .flat()
-        .flatMap((one) => saidBy(made(scope, one.kind, one.id), 'SchemaConsistent'))
+        .flatMap((component) => copyCondition(getComponent(scope, component.kind, component.id), 'SchemaConsistent'))
         .slice(0, 1),
     ],
     status: (scope) => {
-      const { computes } = (made(scope, nova, 'nova')?.['status'] ?? {}) as { computes?: string };
-      const wanted = Object.entries(phases).flatMap(([name, parts]) =>
-        parts.filter((one) => one.spec(scope) !== undefined).map((one) => ({ phase: name, part: one })),
+      const { computes } = (getComponent(scope, nova, 'nova')?.['status'] ?? {}) as { computes?: string };
+      const enabledComponents = Object.entries(phases).flatMap(([name, components]) =>
+        components
+          .filter((component) => component.spec(scope) !== undefined)
+          .map((component) => ({ phase: name, part: component })),
       );
-      const { publicEndpoint } = (made(scope, keystone, 'keystone')?.['status'] ?? {}) as { publicEndpoint?: string };
-      const services = wanted.map(({ part: one }) => standingOf(scope, one));
-      const open = wanted.find(({ part: one }) => scope.record.completed[one.id] !== 'Ready');
+      const { publicEndpoint } = (getComponent(scope, keystone, 'keystone')?.['status'] ?? {}) as {
+        publicEndpoint?: string;
+      };
+      const services = enabledComponents.map(({ part: component }) => getComponentStatus(scope, component));
+      const firstPending = enabledComponents.find(
+        ({ part: component }) => scope.checkpoint.completed[component.id] !== 'Ready',
+      );
       return {
-        phase: open?.phase ?? 'Ready',
-        ...between(releaseOfAll(scope), services),
+        phase: firstPending?.phase ?? 'Ready',
+        ...upgradeStatus(targetRelease(scope), services),
         ...(computes === undefined ? {} : { computes }),
         ...(publicEndpoint === undefined ? {} : { publicEndpoint }),
         progress: `${services.filter(({ ready }) => ready).length}/${services.length}`,

@@ -1,13 +1,13 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../test/support/cloud.ts';
-import { nodeCloud } from '../../test/support/node-cloud.ts';
+import { conditionOf, isReady, namespace, createTestCluster, type TestCluster } from '../../test/support/cloud.ts';
+import { startComputeCluster } from '../../test/support/node-cloud.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { Label } from './engine/annotations.ts';
-import { defaultSettings } from './engine/settings.ts';
+import { defaultOperatorConfig } from './engine/settings.ts';
 
 const cluster = { enableRaftClustering: true, northboundDBReplicas: 3, southboundDBReplicas: 3 };
 const components = ['ovs', 'controller', 'nb-db', 'sb-db', 'northd'];
-let cloud: TestCloud;
+let cloud: TestCluster;
 let operator: { kill(): void };
 
 afterEach(() => {
@@ -33,26 +33,26 @@ function releases(...names: readonly string[]): Record<string, string> {
 const allAt = (release: string, ...names: readonly string[]) =>
   Object.fromEntries(names.map((name) => [name, release]));
 
-async function untilReady(kind = 'OVNNetwork', name = 'ovn'): Promise<void> {
+async function waitForReady(kind = 'OVNNetwork', name = 'ovn'): Promise<void> {
   const isCurrent = (): boolean => {
     const cr = cloud.cr(kind, name);
     const { observedGeneration } = (cr?.['status'] ?? {}) as { observedGeneration?: number };
     return observedGeneration === cr?.metadata.generation && isReady(cr);
   };
-  expect(await cloud.clock.until(isCurrent, 3_600_000)).toBe(true);
+  expect(await cloud.clock.advanceUntil(isCurrent, 3_600_000)).toBe(true);
 }
 
 async function start(): Promise<void> {
   const labels = { 'openstack.k8s.io/network': `${namespace}.ovn` };
-  cloud = await testCloud({ nodes: ['a', 'b', 'c'].map((name) => ({ name, labels })), delays: 'real-looking' });
+  cloud = await createTestCluster({ nodes: ['a', 'b', 'c'].map((name) => ({ name, labels })), delays: 'real-looking' });
   const metadata = { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } };
   await cloud.admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata });
-  operator = await cloud.start({ settings: { ...defaultSettings, allowPrivileged: true } });
+  operator = await cloud.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
 }
 
 async function deploy(spec: object): Promise<void> {
   await cloud.apply('OVNNetwork', 'ovn', spec);
-  await untilReady();
+  await waitForReady();
 }
 
 /** Records, for each component, which components already ran only `release` when its first such Pod was created. */
@@ -69,7 +69,7 @@ function recordOrder(release: string, names = components): Record<string, string
 
 function breakImage(component: string, release: string): void {
   const isBroken = (pod: KubeObject): boolean => componentOf(pod) === component && releaseOf(pod) === release;
-  cloud.world.behave(isBroken, { crash: true, neverReady: true });
+  cloud.world.overridePodBehavior(isBroken, { crash: true, neverReady: true });
 }
 
 const including = (...names: readonly string[]): unknown => expect.arrayContaining([...names]);
@@ -142,17 +142,19 @@ describe('An OVN upgrade', () => {
     expect(releases('controller', 'northd')).toEqual(allAt('2026.1', 'controller', 'northd'));
 
     await cloud.admin.delete(Builtin.Pod, { namespace, name: podsOf('ovs')[0]?.metadata.name ?? '' });
-    expect(await cloud.clock.until(() => releases('ovs')['ovs'] === '2025.1 2026.1', 600_000)).toBe(true);
+    expect(await cloud.clock.advanceUntil(() => releases('ovs')['ovs'] === '2025.1 2026.1', 600_000)).toBe(true);
     await deploy({ release: '2026.1' });
     expect(releases('ovs')).toEqual({ ovs: '2026.1' });
   });
 
   it.each(['RollingUpdate', 'OnDelete'])('does not wait for an unreachable node with %s', async (strategy) => {
-    const withNodes = await nodeCloud();
+    const withNodes = await startComputeCluster();
     [cloud, operator] = [withNodes, { kill: withNodes.stop }];
     withNodes.loseNode('n4');
     await withNodes.change({ ovnNetwork: { release: '2026.2', openVSwitchUpdateStrategy: strategy } });
-    await withNodes.until(() => releases('northd')['northd'] === '2026.2' && isReady(cloud.cr('OVNNetwork', 'c-ovn')));
+    await withNodes.waitFor(
+      () => releases('northd')['northd'] === '2026.2' && isReady(cloud.cr('OVNNetwork', 'c-ovn')),
+    );
     expect(withNodes.updatedNodes('c-ovn-controller')).toEqual(['n1', 'n2', 'n3']);
   });
 
@@ -188,16 +190,16 @@ it('upgrades the metadata agent after the Neutron server, and not to a rejected 
   for (const kind of ['MariaDB', 'Memcached', 'RabbitMQ', 'Keystone']) await cloud.apply(kind, kind.toLowerCase());
   await deploy({});
   await cloud.apply('Neutron', 'neutron', { release: '2025.1' });
-  await untilReady('Neutron', 'neutron');
+  await waitForReady('Neutron', 'neutron');
   const order = recordOrder('2025.2', ['server']);
   await cloud.apply('Neutron', 'neutron', { release: '2025.2' });
-  await untilReady('Neutron', 'neutron');
+  await waitForReady('Neutron', 'neutron');
   expect(order['metadata-agent']).toEqual(['server']);
 
   await cloud.apply('Neutron', 'neutron', { release: '2026.2' });
   const isRejected = (): boolean =>
     conditionOf(cloud.cr('Neutron', 'neutron'), 'Stalled')?.reason === 'IncompatibleRelease';
-  expect(await cloud.clock.until(isRejected, 600_000)).toBe(true);
+  expect(await cloud.clock.advanceUntil(isRejected, 600_000)).toBe(true);
   await cloud.clock.advance(120_000);
   expect(releases('metadata-agent')).toEqual({ 'metadata-agent': '2025.2' });
 });

@@ -1,30 +1,36 @@
 import type { V1Container, V1PodTemplateSpec, V1ServiceSpec } from '@kubernetes/client-node';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { live, marksOf, scopeWith } from '../../test/support/scope.ts';
-import { Shell } from '../../test/support/shell.ts';
+import { buildLiveObject, ownershipAnnotationsFor, createRenderContext } from '../../test/support/scope.ts';
+import { ShellScriptRunner } from '../../test/support/shell.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { ovnNetwork } from './ovnnetwork.ts';
 
 /** A Service of the OVNNetwork `a`, or of one that was called so before. */
-function addressed(name: string, clusterIP: string, uid = 'uid-of-a'): KubeObject {
+function serviceWithAddress(name: string, clusterIP: string, uid = 'uid-of-a'): KubeObject {
   const ownerReferences = [{ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OVNNetwork', name: 'a', uid }];
-  return live(Builtin.Service, name, { metadata: { ownerReferences }, spec: { clusterIP } });
+  return buildLiveObject(Builtin.Service, name, { metadata: { ownerReferences }, spec: { clusterIP } });
 }
 
-const addresses = [addressed('a-nb-db-0', '10.96.0.6'), addressed('a-sb-db-0', 'fd00::7')];
+const databaseServices = [serviceWithAddress('a-nb-db-0', '10.96.0.6'), serviceWithAddress('a-sb-db-0', 'fd00::7')];
 
 function specOf(
   id: string,
   objects: readonly KubeObject[] = [],
 ): V1ServiceSpec & { readonly template?: V1PodTemplateSpec } {
-  const child = ovnNetwork.children.find((each) => each.id === id);
+  const resource = ovnNetwork.managedResources.find((item) => item.id === id);
   const spec = ovnNetwork.declaration.spec.parse({});
   const claims = ['nb-db', 'sb-db'].map((db) => {
-    const marks = marksOf(Builtin.PersistentVolumeClaim, `data-a-${db}-0`, 'OVNNetwork/a');
-    return live(Builtin.PersistentVolumeClaim, `data-a-${db}-0`, { metadata: { annotations: marks } });
+    const ownershipAnnotations = ownershipAnnotationsFor(
+      Builtin.PersistentVolumeClaim,
+      `data-a-${db}-0`,
+      'OVNNetwork/a',
+    );
+    return buildLiveObject(Builtin.PersistentVolumeClaim, `data-a-${db}-0`, {
+      metadata: { annotations: ownershipAnnotations },
+    });
   });
-  const given = { kind: 'OVNNetwork', spec, objects: [...objects, ...claims] };
-  const due = child?.look(scopeWith<unknown>(given)).due;
+  const scopeOptions = { kind: 'OVNNetwork', spec, objects: [...objects, ...claims] };
+  const due = resource?.observe(createRenderContext<unknown>(scopeOptions)).action;
   if (due?.verb !== 'create') throw new Error(`${id} is not made`);
   return due.object['spec'] as ReturnType<typeof specOf>;
 }
@@ -35,15 +41,15 @@ function containerOf(id: string, objects: readonly KubeObject[] = []): V1Contain
   return container;
 }
 
-const tool = `case $1 in
+const fakeOvsdbTool = `case $1 in
   create) touch "$2";;
   needs-conversion) cat "$STATE/answer";;
   db-version) cat "$STATE/version";;
   schema-version) echo 7.9.0;;
 esac`;
-let shell: Shell;
-beforeEach(() => void (shell = new Shell({ 'ovsdb-tool': tool, 'ovsdb-server': '' })));
-afterEach(() => shell.end());
+let shell: ShellScriptRunner;
+beforeEach(() => void (shell = new ShellScriptRunner({ 'ovsdb-tool': fakeOvsdbTool, 'ovsdb-server': '' })));
+afterEach(() => shell.dispose());
 
 describe.each([
   { id: 'nb-db', file: 'ovnnb', port: 6641 },
@@ -59,7 +65,7 @@ describe.each([
   // detects-mutation: ovsdb-without-tcp-listener
   it('listens where its Service leads: by itself it has a socket only', () => {
     expect(start().at(-1)?.split(' ')).toContain(`--remote=pssl:${port}:0.0.0.0`);
-    expect(specOf(`${id}-member`).ports?.map((each) => each.port)).toEqual([port]);
+    expect(specOf(`${id}-member`).ports?.map((item) => item.port)).toEqual([port]);
     expect(containerOf(id).readinessProbe?.exec?.command?.at(-1)).toBe(`ssl:127.0.0.1:${port}`);
   });
 
@@ -79,14 +85,14 @@ describe.each([
 describe('northd', () => {
   // detects-mutation: northd-without-databases
   it('is told by its arguments where both databases are: it reads no environment', () => {
-    expect(containerOf('northd', addresses).command).toEqual(
+    expect(containerOf('northd', databaseServices).command).toEqual(
       expect.arrayContaining(['--ovnnb-db=ssl:10.96.0.6:6641', '--ovnsb-db=ssl:[fd00::7]:6642']),
     );
   });
 
   it('is not sent to the address of a Service that was there before: the cache may show one for a while', () => {
-    const [northbound = addressed('', '')] = addresses;
-    const before = addressed('a-sb-db-0', '10.96.0.99', 'uid-of-one-before');
-    expect(() => specOf('northd', [northbound, before])).toThrow('northd is not made');
+    const [northbound = serviceWithAddress('', '')] = databaseServices;
+    const staleService = serviceWithAddress('a-sb-db-0', '10.96.0.99', 'uid-of-one-before');
+    expect(() => specOf('northd', [northbound, staleService])).toThrow('northd is not made');
   });
 });

@@ -1,99 +1,104 @@
 import { z } from 'zod';
 import { Builtin } from '../kube/object.ts';
-import type { Child } from './engine/child.ts';
+import type { ManagedResource } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
-import { childName, type Scope } from './engine/scope.ts';
-import { nodesStatus } from './engine/status/nodes.ts';
-import type { Unknown } from './parts/applied.ts';
-import { copiesOf, unlessOfCluster } from './parts/data/copies.ts';
+import { managedResourceName, type RenderContext } from './engine/scope.ts';
+import { nodesStatusSchema } from './engine/status/nodes.ts';
+import type { UndeterminedState } from './parts/applied.ts';
+import { replicatedVolumes, rejectStandaloneOnClusterData } from './parts/data/copies.ts';
 import {
-  isNotNewerThan,
-  leaving,
-  ovnCredentials,
-  raftMember,
-  raftMounts,
-  raftParts,
-  shown,
-  type Database,
+  schemaNotNewerShellTest,
+  raftScaleDownMode,
+  ovnCertificateMount,
+  raftMemberContainer,
+  raftMemberMounts,
+  raftClusterResources,
+  ovnTlsArgs,
+  type OvnDatabase,
 } from './parts/data/raft.ts';
 import { northdLivenessCommand } from './parts/data/stale-clients.ts';
-import { transportSecrets } from './parts/data/transport.ts';
-import { volumeOf } from './parts/data/volume.ts';
-import { counted, countOf, nodesStatusOf } from './parts/nodes/counted.ts';
-import { nodesStep } from './parts/nodes/node-part.ts';
-import { ovnNodeParts } from './parts/nodes/ovn-node.ts';
-import { ovnRules, ovnSpec as spec } from './parts/openstack/ovn-spec.ts';
-import { ingressPolicy } from './parts/pods/network-policy.ts';
-import { budget } from './parts/pods/budget.ts';
-import { apart, directPod, little, siblingImage } from './parts/pods/pod-spec.ts';
-import { service } from './parts/pods/service.ts';
-import { statefulSet } from './parts/pods/stateful-set.ts';
-import { upgradeOrder } from './parts/pods/upgrade-order.ts';
-import { deployment } from './parts/pods/workload.ts';
-import { forEach, oneOrSeveral } from './parts/several.ts';
+import { clusterMutualTlsSecrets } from './parts/data/transport.ts';
+import { singleReplicaVolume } from './parts/data/volume.ts';
+import { nodeAvailabilityCondition, countReadyNodes, toNodesStatus } from './parts/nodes/counted.ts';
+import { nodeAgentsStep } from './parts/nodes/node-part.ts';
+import { ovnNodeAgentResources } from './parts/nodes/ovn-node.ts';
+import { ovnNetworkValidationRules, ovnNetworkSpecSchema as spec } from './parts/openstack/ovn-spec.ts';
+import { ingressNetworkPolicy } from './parts/pods/network-policy.ts';
+import { podDisruptionBudget } from './parts/pods/budget.ts';
+import {
+  podAntiAffinityFor,
+  restrictedPodSpec,
+  minimalResourceRequests,
+  relatedServiceImage,
+} from './parts/pods/pod-spec.ts';
+import { serviceResource } from './parts/pods/service.ts';
+import { statefulSetResource } from './parts/pods/stateful-set.ts';
+import { orderWorkloadUpgrades } from './parts/pods/upgrade-order.ts';
+import { deploymentResource } from './parts/pods/workload.ts';
+import { resourcePerName, singleOrClusteredResource } from './parts/several.ts';
 
 type Spec = z.output<typeof spec>;
 
-const user = 42476;
+const serviceUid = 42476;
 
 /** One of the two databases of OVN. */
-interface Side extends Database<Spec> {
+interface OvnDatabaseServer extends OvnDatabase<Spec> {
   readonly id: 'nb-db' | 'sb-db';
   readonly image: string;
 }
 
-function isCluster(cr: Spec): boolean {
+function isRaftCluster(cr: Spec): boolean {
   return cr.enableRaftClustering;
 }
 
-const north: Side = {
+const northboundDb: OvnDatabaseServer = {
   id: 'nb-db',
   port: 6641,
   image: 'ovn-nb-db-server',
   schema: '/usr/share/ovn/ovn-nb.ovsschema',
-  file: 'ovnnb',
+  filePrefix: 'ovnnb',
   name: 'OVN_Northbound',
   replicas: (cr) => cr.northboundDBReplicas,
 };
 
-const south: Side = {
+const southboundDb: OvnDatabaseServer = {
   id: 'sb-db',
   port: 6642,
   image: 'ovn-sb-db-server',
   schema: '/usr/share/ovn/ovn-sb.ovsschema',
-  file: 'ovnsb',
+  filePrefix: 'ovnsb',
   name: 'OVN_Southbound',
   replicas: (cr) => cr.southboundDBReplicas,
 };
 
 // mutation-site: ovn-without-node-agents
-const onNodes = ovnNodeParts<Spec>({
-  base: north.image,
-  southbound: (scope) => addressOf(scope, south),
-  unless: (scope) => unaddressed(scope, south),
+const nodeResources = ovnNodeAgentResources<Spec>({
+  baseImageName: northboundDb.image,
+  southbound: (scope) => databaseAddresses(scope, southboundDb),
+  unless: (scope) => checkDatabaseAddresses(scope, southboundDb),
 });
 
 /**
  * OVN's rolling upgrade: https://docs.ovn.org/en/latest/intro/install/ovn-upgrades.html. The reverse order of a rollback
  * also keeps ovn-controller at least as new as northd. ovn-controller is ready only with Open vSwitch and a database.
  */
-const inUpgradeOrder = upgradeOrder<Spec>(
+const inUpgradeOrder = orderWorkloadUpgrades<Spec>(
   [
     { ids: ['ovs'], skipsWait: () => true },
     { ids: ['controller'] },
-    { ids: [north.id, south.id], skipsWait: ({ serves }) => serves === false },
+    { ids: [northboundDb.id, southboundDb.id], skipsWait: ({ available }) => available === false },
     { ids: ['northd'] },
   ],
   'reverse',
 );
 
-const ovnController = (): Child<Spec> => onNodes.find(({ id }) => id === 'controller')!;
+const ovnController = (): ManagedResource<Spec> => nodeResources.find(({ id }) => id === 'controller')!;
 
-const chassisAvailable = counted<Spec>({
+const chassisAvailableCondition = nodeAvailabilityCondition<Spec>({
   type: 'ChassisAvailable',
-  many: 'OVN chassis',
-  without: 'Instance networking is unavailable',
-  child: ovnController,
+  pluralNoun: 'OVN chassis',
+  impact: 'Instance networking is unavailable',
+  workload: ovnController,
 });
 
 /** OVN: what the networks of a cloud should be (northbound), what that means for nodes (southbound), and northd between them. */
@@ -101,7 +106,7 @@ export const ovnNetwork = defineKind(
   {
     kind: 'OVNNetwork',
     plural: 'ovnnetworks',
-    about:
+    description:
       'OVNNetwork deploys OVN for Neutron: the northbound and southbound databases, ovn-northd, and ovn-controller and Open vSwitch on the labeled nodes.',
     spec,
     status: z.object({
@@ -136,180 +141,193 @@ export const ovnNetwork = defineKind(
         .describe(
           'Identifier of the data in the northbound database, derived from the UID of its PersistentVolumeClaim. Neutron uses this identifier to detect that the data was replaced.',
         ),
-      nodes: nodesStatus.optional(),
+      nodes: nodesStatusSchema.optional(),
     }),
     columns: [{ name: 'Northbound-DB', jsonPath: '.status.northboundDBEndpoint', priority: 1 }],
-    rules: ovnRules,
+    rules: ovnNetworkValidationRules,
   },
   {
     version: 1,
     // Computes that pretend tell it of themselves.
-    reached: { users: [north.port, south.port], others: { Nova: [south.port] }, nodes: [south.port] },
+    allowFrom: {
+      dependents: [northboundDb.port, southboundDb.port],
+      otherKinds: { Nova: [southboundDb.port] },
+      nodes: [southboundDb.port],
+    },
     steps: {
       Deployed: {
-        about: 'The OVN northbound and southbound databases accept connections, and ovn-northd is connected to both.',
-        apply: [
-          ingressPolicy<Spec>(),
-          ...transportSecrets<Spec>(() => true),
-          ...databaseServer(north),
-          ...databaseServer(south),
-          budget<Spec>({ of: 'northd', replicas: (cr) => cr.northdReplicas }),
-          deployment<Spec>({
+        description:
+          'The OVN northbound and southbound databases accept connections, and ovn-northd is connected to both.',
+        resources: [
+          ingressNetworkPolicy<Spec>(),
+          ...clusterMutualTlsSecrets<Spec>(() => true),
+          ...databaseResources(northboundDb),
+          ...databaseResources(southboundDb),
+          podDisruptionBudget<Spec>({ workloadId: 'northd', replicas: (cr) => cr.northdReplicas }),
+          deploymentResource<Spec>({
             id: 'northd',
             replicas: (cr) => cr.northdReplicas,
-            image: (scope) => siblingImage(scope, north.image, 'ovn-northd'),
-            unless: (scope) => unaddressed(scope, north) ?? unaddressed(scope, south),
+            image: (scope) => relatedServiceImage(scope, northboundDb.image, 'ovn-northd'),
+            blockedBy: (scope) =>
+              checkDatabaseAddresses(scope, northboundDb) ?? checkDatabaseAddresses(scope, southboundDb),
             pod: (scope) =>
-              directPod(scope, {
+              restrictedPodSpec(scope, {
                 name: 'northd',
-                image: siblingImage(scope, north.image, 'ovn-northd'),
-                user,
+                image: relatedServiceImage(scope, northboundDb.image, 'ovn-northd'),
+                user: serviceUid,
                 command: [
                   'ovn-northd',
                   '-vconsole:info',
                   '--pidfile=/run/ovn/ovn-northd.pid',
                   '--unixctl=/run/ovn/ovn-northd.ctl',
-                  `--ovnnb-db=${addressOf(scope, north) ?? ''}`,
-                  `--ovnsb-db=${addressOf(scope, south) ?? ''}`,
-                  ...shown(),
+                  `--ovnnb-db=${databaseAddresses(scope, northboundDb) ?? ''}`,
+                  `--ovnsb-db=${databaseAddresses(scope, southboundDb) ?? ''}`,
+                  ...ovnTlsArgs(),
                 ],
                 env: { OVS_RUNDIR: '/run/ovn' },
-                mounts: [{ at: '/run/ovn', empty: true }, { at: '/tmp', empty: true }, ovnCredentials(scope)],
+                mounts: [{ path: '/run/ovn', empty: true }, { path: '/tmp', empty: true }, ovnCertificateMount(scope)],
                 startup: {
-                  exec: { command: northdIsWell },
+                  exec: { command: northdReadinessCommand },
                   periodSeconds: 1,
                   failureThreshold: 600,
                   timeoutSeconds: 5,
                 },
-                readiness: { exec: { command: northdIsWell }, periodSeconds: 10, timeoutSeconds: 5 },
+                readiness: { exec: { command: northdReadinessCommand }, periodSeconds: 10, timeoutSeconds: 5 },
                 liveness: {
                   exec: { command: northdLivenessCommand('/run/ovn/ovn-northd.ctl') },
                   periodSeconds: 15,
                   failureThreshold: 6,
                   timeoutSeconds: 10,
                 },
-                requests: little,
-                placement: scope.cr.spec,
+                requests: minimalResourceRequests,
+                scheduling: scope.cr.spec,
               }),
           }),
         ].map(inUpgradeOrder),
       },
-      NodesReady: nodesStep(onNodes.map(inUpgradeOrder)),
+      NodesReady: nodeAgentsStep(nodeResources.map(inUpgradeOrder)),
     },
-    conditions: (scope) => [chassisAvailable(scope)],
+    conditions: (scope) => [chassisAvailableCondition(scope)],
     status: (scope) => ({
-      northboundDBEndpoint: `ssl:${childName(scope, north.id)}.${scope.namespace}.svc:${north.port}`,
-      southboundDBEndpoint: `ssl:${childName(scope, south.id)}.${scope.namespace}.svc:${south.port}`,
-      ...known('northboundDBAddresses', addressOf(scope, north)),
-      ...known('southboundDBAddresses', addressOf(scope, south)),
+      northboundDBEndpoint: `ssl:${managedResourceName(scope, northboundDb.id)}.${scope.namespace}.svc:${northboundDb.port}`,
+      southboundDBEndpoint: `ssl:${managedResourceName(scope, southboundDb.id)}.${scope.namespace}.svc:${southboundDb.port}`,
+      ...optionalField('northboundDBAddresses', databaseAddresses(scope, northboundDb)),
+      ...optionalField('southboundDBAddresses', databaseAddresses(scope, southboundDb)),
       // Neutron puts its networks back where it is another than the one it knew.
-      ...known('dataID', scope.record.volumes[`${north.id}-data`]),
-      nodes: nodesStatusOf(countOf(scope, ovnController())),
+      ...optionalField('dataID', scope.checkpoint.volumes[`${northboundDb.id}-data`]),
+      nodes: toNodesStatus(countReadyNodes(scope, ovnController())),
     }),
   },
 );
 
 /** Standing by is as good as being active, as long as both databases are heard. */
-const northdIsWell = [
+const northdReadinessCommand = [
   'sh',
   '-c',
   'ctl="ovn-appctl -t /run/ovn/ovn-northd.ctl"; $ctl status | grep -Eq "active|standby" && $ctl nb-connection-status | grep -qx connected && $ctl sb-connection-status | grep -qx connected',
 ];
 
-function known(name: string, value: string | undefined): Record<string, string> {
+function optionalField(name: string, value: string | undefined): Record<string, string> {
   return value === undefined ? {} : { [name]: value };
 }
 
-function databaseServer(side: Side): Child<Spec>[] {
-  const { id, port } = side;
-  const ctl = `/run/ovn/${side.file}_db.ctl`;
-  const image = (scope: Scope<Spec>): string => siblingImage(scope, north.image, side.image);
-  const volume = {
+function databaseResources(database: OvnDatabaseServer): ManagedResource<Spec>[] {
+  const { id, port } = database;
+  const controlSocket = `/run/ovn/${database.filePrefix}_db.ctl`;
+  const image = (scope: RenderContext<Spec>): string => relatedServiceImage(scope, northboundDb.image, database.image);
+  const dataVolumeOptions = {
     id: `${id}-data`,
     component: id,
-    set: { id, replicas: side.replicas },
-    of: (scope: Scope<Spec>) => childName(scope, id),
-    replicas: side.replicas,
+    statefulSet: { id, replicas: database.replicas },
+    statefulSetName: (scope: RenderContext<Spec>) => managedResourceName(scope, id),
+    replicas: database.replicas,
     storage: (cr: Spec) => cr.dbStorage,
   };
   return [
-    service<Spec>({ id: `${id}-service`, suffix: id, to: id, ports: { ovsdb: port }, headless: true }),
-    memberServices(side),
-    statefulSet<Spec>({
+    serviceResource<Spec>({ id: `${id}-service`, suffix: id, workloadId: id, ports: { ovsdb: port }, headless: true }),
+    memberServices(database),
+    statefulSetResource<Spec>({
       id,
-      service: (scope) => childName(scope, id),
-      replicas: side.replicas,
-      areMembers: isCluster,
-      unless: (scope) =>
-        isCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume, 'enableRaftClustering: true'),
-      leaving,
+      service: (scope) => managedResourceName(scope, id),
+      replicas: database.replicas,
+      isQuorumCluster: isRaftCluster,
+      blockedBy: (scope) =>
+        isRaftCluster(scope.cr.spec)
+          ? undefined
+          : rejectStandaloneOnClusterData(scope, dataVolumeOptions, 'enableRaftClustering: true'),
+      scaleDownMode: raftScaleDownMode,
       image,
       storage: (cr) => cr.dbStorage,
       pod: (scope) => ({
-        ...(isCluster(scope.cr.spec) ? apart(scope, id, scope.cr.spec.spread) : {}),
-        ...directPod(scope, {
+        ...(isRaftCluster(scope.cr.spec) ? podAntiAffinityFor(scope, id, scope.cr.spec.spread) : {}),
+        ...restrictedPodSpec(scope, {
           name: 'ovsdb',
           image: image(scope),
-          user,
-          command: ['sh', '-ec', startScript(side)],
+          user: serviceUid,
+          command: ['sh', '-ec', startScript(database)],
           env: { OVS_RUNDIR: '/run/ovn' },
           ports: { ovsdb: port },
           mounts: [
-            { at: '/var/lib/openvswitch', volume: 'data' },
-            { at: '/run/ovn', empty: true },
-            { at: '/tmp', empty: true },
-            ...(isCluster(scope.cr.spec) ? raftMounts(scope, side) : [ovnCredentials(scope)]),
+            { path: '/var/lib/openvswitch', volume: 'data' },
+            { path: '/run/ovn', empty: true },
+            { path: '/tmp', empty: true },
+            ...(isRaftCluster(scope.cr.spec) ? raftMemberMounts(scope, database) : [ovnCertificateMount(scope)]),
           ],
-          startup: { ...answers(port), periodSeconds: 1, failureThreshold: 300 },
-          readiness: { ...answers(port), periodSeconds: 10 },
+          startup: { ...listDatabasesProbe(port), periodSeconds: 1, failureThreshold: 300 },
+          readiness: { ...listDatabasesProbe(port), periodSeconds: 10 },
           liveness: {
-            exec: { command: ['ovs-appctl', '-t', ctl, 'version'] },
+            exec: { command: ['ovs-appctl', '-t', controlSocket, 'version'] },
             periodSeconds: 30,
             failureThreshold: 3,
             timeoutSeconds: 10,
           },
-          requests: little,
-          placement: scope.cr.spec,
-          ...(isCluster(scope.cr.spec) ? raftMember(side) : {}),
+          requests: minimalResourceRequests,
+          scheduling: scope.cr.spec,
+          ...(isRaftCluster(scope.cr.spec) ? raftMemberContainer(database) : {}),
         }),
       }),
     }),
-    oneOrSeveral(volumeOf<Spec>(volume), copiesOf<Spec>({ ...volume, madeAgain: true }), isCluster),
-    ...raftParts(side, isCluster),
+    singleOrClusteredResource(
+      singleReplicaVolume<Spec>(dataVolumeOptions),
+      replicatedVolumes<Spec>({ ...dataVolumeOptions, isRebuildable: true }),
+      isRaftCluster,
+    ),
+    ...raftClusterResources(database, isRaftCluster),
   ];
 }
 
 /** Each member with an address of its own: OVS's Python, which Neutron uses, asks no DNS. */
-function memberServices({ id, port, replicas }: Side): Child<Spec> {
-  const common = { to: id, ports: { ovsdb: port }, even: 'not ready' } as const;
-  const single = service<Spec>({ ...common, id: `${id}-member`, suffix: `${id}-0` });
-  const several = forEach<Spec>({
+function memberServices({ id, port, replicas }: OvnDatabaseServer): ManagedResource<Spec> {
+  const common = { workloadId: id, ports: { ovsdb: port }, alsoRoutesTo: 'not ready' } as const;
+  const single = serviceResource<Spec>({ ...common, id: `${id}-member`, suffix: `${id}-0` });
+  const perMember = resourcePerName<Spec>({
     id: `${id}-member`,
     // As many as there mostly are, so that another number changes nothing for those that know their addresses.
     names: (cr) => [...Array(Math.max(replicas(cr), 3)).keys()].map(String),
-    child: (own, name) => service({ ...common, id: own, suffix: `${id}-${name}`, member: name }),
+    resourceFor: (childId, name) =>
+      serviceResource({ ...common, id: childId, suffix: `${id}-${name}`, podIndex: name }),
   });
-  return oneOrSeveral(single, several, isCluster);
+  return singleOrClusteredResource(single, perMember, isRaftCluster);
 }
 
 /** Where clients listen, which is what it is there for: not the socket on the Pod. */
-function answers(port: number) {
-  const asked = [...shown(), 'list-dbs', `ssl:127.0.0.1:${port}`];
-  return { exec: { command: ['ovsdb-client', '--timeout=3', ...asked] }, timeoutSeconds: 5 };
+function listDatabasesProbe(port: number) {
+  const clientArguments = [...ovnTlsArgs(), 'list-dbs', `ssl:127.0.0.1:${port}`];
+  return { exec: { command: ['ovsdb-client', '--timeout=3', ...clientArguments] }, timeoutSeconds: 5 };
 }
 
 /** The file appears whole or not at all, and is brought to the schema of the image. */
-function startScript({ file, port, schema }: Side): string {
-  const remote = [`pssl:${port}:0.0.0.0`, ...shown()].join(' ');
-  const db = `/var/lib/openvswitch/${file}.db`;
+function startScript({ filePrefix, port, schema }: OvnDatabaseServer): string {
+  const remote = [`pssl:${port}:0.0.0.0`, ...ovnTlsArgs()].join(' ');
+  const db = `/var/lib/openvswitch/${filePrefix}.db`;
   return `if [ ! -f ${db} ]; then
   rm -f ${db}.new; ovsdb-tool create ${db}.new ${schema}; mv ${db}.new ${db}
 elif [ "$(ovsdb-tool needs-conversion ${db} ${schema})" = yes ] &&
-  ${isNotNewerThan(schema, `ovsdb-tool db-version ${db}`)}; then
+  ${schemaNotNewerShellTest(schema, `ovsdb-tool db-version ${db}`)}; then
   ovsdb-tool convert ${db} ${schema}
 fi
-exec ovsdb-server -vconsole:info --pidfile=/run/ovn/${file}_db.pid --unixctl=/run/ovn/${file}_db.ctl \\
-  --remote=punix:/run/ovn/${file}_db.sock --remote=${remote} ${db}
+exec ovsdb-server -vconsole:info --pidfile=/run/ovn/${filePrefix}_db.pid --unixctl=/run/ovn/${filePrefix}_db.ctl \\
+  --remote=punix:/run/ovn/${filePrefix}_db.sock --remote=${remote} ${db}
 `;
 }
 
@@ -317,22 +335,31 @@ exec ovsdb-server -vconsole:info --pidfile=/run/ovn/${file}_db.pid --unixctl=/ru
  * `ssl:10.96.0.7:6641`, of a cluster that of each member, with commas; undefined until each Service has an address: ours,
  * and not that of a resource of this name from before.
  */
-function addressOf(scope: Scope<Spec>, { id, port, replicas }: Side): string | undefined {
+function databaseAddresses(scope: RenderContext<Spec>, { id, port, replicas }: OvnDatabaseServer): string | undefined {
   const { spec } = scope.cr;
-  const count = isCluster(spec) ? Math.max(replicas(spec), 3) : 1;
-  const found = Array.from({ length: count }, (_, ordinal) => {
-    const name = childName(scope, `${id}-${ordinal}`);
+  const count = isRaftCluster(spec) ? Math.max(replicas(spec), 3) : 1;
+  const addresses = Array.from({ length: count }, (_, ordinal) => {
+    const name = managedResourceName(scope, `${id}-${ordinal}`);
     const live = scope.lookup.get(Builtin.Service, { namespace: scope.namespace, name });
-    const isOurs = live?.metadata.ownerReferences?.some(({ uid }) => uid === scope.cr.metadata.uid);
+    const isOwnedService = live?.metadata.ownerReferences?.some(({ uid }) => uid === scope.cr.metadata.uid);
     const ip = (live?.['spec'] as { clusterIP?: string } | undefined)?.clusterIP;
-    if (isOurs !== true || ip === undefined || ip === '') return undefined;
+    if (isOwnedService !== true || ip === undefined || ip === '') return undefined;
     return `ssl:${ip.includes(':') ? `[${ip}]` : ip}:${port}`;
   });
-  return found.includes(undefined) ? undefined : found.join(',');
+  return addresses.includes(undefined) ? undefined : addresses.join(',');
 }
 
-function unaddressed(scope: Scope<Spec>, side: Side): Unknown | undefined {
-  if (addressOf(scope, side) !== undefined) return undefined;
-  const by = { kind: 'Service', name: childName(scope, `${side.id}-0`) };
-  return { unknown: { reason: 'NoAddress', message: `Service/${by.name} has no cluster IP yet`, by } };
+function checkDatabaseAddresses(
+  scope: RenderContext<Spec>,
+  database: OvnDatabaseServer,
+): UndeterminedState | undefined {
+  if (databaseAddresses(scope, database) !== undefined) return undefined;
+  const serviceRef = { kind: 'Service', name: managedResourceName(scope, `${database.id}-0`) };
+  return {
+    unknown: {
+      reason: 'NoAddress',
+      message: `Service/${serviceRef.name} has no cluster IP yet`,
+      involvedObject: serviceRef,
+    },
+  };
 }

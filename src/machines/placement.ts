@@ -1,39 +1,55 @@
 import { z } from 'zod';
-import type { Files } from './engine/child.ts';
+import type { FileTemplates } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
-import { type Scope } from './engine/scope.ts';
+import { type RenderContext } from './engine/scope.ts';
 import { applicationCredential } from './parts/access/application-credential.ts';
-import { loggedIn, secretFor } from './parts/access/credential.ts';
-import { acceptedData, databaseFiles, databaseOf } from './parts/data/database.ts';
-import { databaseSecrets } from './parts/data/secret.ts';
-import { configFiles } from './parts/data/config.ts';
-import { apiColumn, apiStatus, apiStatusOf, serviceUrl, wsgiApi } from './parts/openstack/api.ts';
-import { catalogFiles, otherCatalog, type CatalogEntry } from './parts/openstack/catalog.ts';
-import { apiCertificate, certificateConditions } from './parts/tls/api-certificate.ts';
-import { extraConfig } from './parts/openstack/extra-config.ts';
-import { authtokenSection, missingIdentity, servicePassword } from './parts/openstack/identity.ts';
-import { cacheSection, commonSections, databaseSection, osloConfig } from './parts/openstack/oslo.ts';
-import { catalogStep, cleanUpFor, databaseStep, schemaStep } from './parts/openstack/steps.ts';
-import { ingressPolicy } from './parts/pods/network-policy.ts';
-import { imageFor, type Mount } from './parts/pods/pod-spec.ts';
-import { bin, configMounts } from './parts/pods/program.ts';
-import { uwsgiFiles } from './parts/pods/uwsgi.ts';
-import { databaseRules, serviceFields, serviceUses } from './parts/spec.ts';
+import { withCredentialRotation, credentialSecret } from './parts/access/credential.ts';
+import { checkpointPatchForAcceptedData, databaseSqlFiles, getServiceDatabase } from './parts/data/database.ts';
+import { databasePasswordSecrets } from './parts/data/secret.ts';
+import { configSecret } from './parts/data/config.ts';
+import {
+  apiEndpointColumn,
+  apiStatusFields,
+  buildApiStatus,
+  ownServiceUrl,
+  wsgiApiResources,
+} from './parts/openstack/api.ts';
+import { catalogJobFiles, onKeystoneDataReplaced, type CatalogEntry } from './parts/openstack/catalog.ts';
+import { apiCertificateResources, certificateExpiryConditions } from './parts/tls/api-certificate.ts';
+import { extraConfigField } from './parts/openstack/extra-config.ts';
+import { keystoneAuthtokenSection, checkKeystoneExists, servicePasswordSecret } from './parts/openstack/identity.ts';
+import {
+  cacheConfigSection,
+  commonOsloSections,
+  databaseConfigSection,
+  renderOsloConfig,
+} from './parts/openstack/oslo.ts';
+import {
+  catalogRegistrationStep,
+  serviceCleanUpJobs,
+  databaseCreationStep,
+  schemaMigrationStep,
+} from './parts/openstack/steps.ts';
+import { ingressNetworkPolicy } from './parts/pods/network-policy.ts';
+import { imageFor, type ContainerMount } from './parts/pods/pod-spec.ts';
+import { kollaVenvBinary, configFileMounts } from './parts/pods/program.ts';
+import { uwsgiConfigFiles } from './parts/pods/uwsgi.ts';
+import { databaseServiceRules, commonServiceFields, commonServiceDependencies } from './parts/spec.ts';
 
-const spec = z.strictObject({ ...serviceFields, extraConfig: extraConfig(['placement.conf']) });
+const spec = z.strictObject({ ...commonServiceFields, extraConfig: extraConfigField(['placement.conf']) });
 
 type Spec = z.output<typeof spec>;
 
-const user = 42482;
+const serviceUid = 42482;
 const port = 8778;
 
-const image = (scope: Scope<Spec>): string => imageFor(scope, 'placement-api');
+const image = (scope: RenderContext<Spec>): string => imageFor(scope, 'placement-api');
 
-const entry: CatalogEntry<Spec> = {
+const catalogEntry: CatalogEntry<Spec> = {
   type: 'placement',
   name: 'placement',
   roles: ['service'],
-  url: endpoint,
+  url: internalEndpoint,
 };
 
 /** Placement: counts what is free where, and gives it out. */
@@ -41,80 +57,93 @@ export const placement = defineKind(
   {
     kind: 'Placement',
     plural: 'placements',
-    about:
+    description:
       'Placement deploys the OpenStack Placement service, which tracks the inventory and usage of compute resources.',
     spec,
-    status: z.object(apiStatus),
-    columns: [apiColumn],
-    rules: databaseRules,
+    status: z.object(apiStatusFields),
+    columns: [apiEndpointColumn],
+    rules: databaseServiceRules,
   },
   {
     version: 1,
-    scales: 'api',
+    scaleTarget: 'api',
     api: { port },
-    recordOn: 'db-password',
-    uses: serviceUses,
+    checkpointSecret: 'db-password',
+    dependencies: commonServiceDependencies,
     steps: {
       SecretsReady: {
-        about: 'The Secrets that contain the passwords and configuration files of the service exist.',
-        apply: [
-          ingressPolicy<Spec>(),
-          ...databaseSecrets<Spec>(),
-          servicePassword<Spec>(),
-          secretFor(applicationCredential),
-          ...apiCertificate('api'),
-          configFiles<Spec>({ id: 'config', files, unless: missingIdentity }),
+        description: 'The Secrets that contain the passwords and configuration files of the service exist.',
+        resources: [
+          ingressNetworkPolicy<Spec>(),
+          ...databasePasswordSecrets<Spec>(),
+          servicePasswordSecret<Spec>(),
+          credentialSecret(applicationCredential),
+          ...apiCertificateResources('api'),
+          configSecret<Spec>({ id: 'config', files: renderConfigFiles, blocker: checkKeystoneExists }),
         ],
       },
-      DBCreated: databaseStep<Spec>(),
-      DBSynced: schemaStep<Spec>({
+      DBCreated: databaseCreationStep<Spec>(),
+      DBSynced: schemaMigrationStep<Spec>({
         image,
-        status: () => [bin('placement-status'), '--config-file', conf],
-        program: (scope) => ({
-          user,
-          command: [bin('placement-manage'), '--config-file', conf, 'db', 'sync'],
-          mounts: mounts(scope),
+        statusCommand: () => [kollaVenvBinary('placement-status'), '--config-file', configPath],
+        container: (scope) => ({
+          user: serviceUid,
+          command: [kollaVenvBinary('placement-manage'), '--config-file', configPath, 'db', 'sync'],
+          mounts: serviceMounts(scope),
         }),
       }),
       Deployed: {
-        about: 'The Placement API is running and ready.',
-        needs: ['database', 'cache', 'identity'],
-        apply: loggedIn<Spec>(
+        description: 'The Placement API is running and ready.',
+        dependsOn: ['database', 'cache', 'identity'],
+        resources: withCredentialRotation<Spec>(
           [applicationCredential],
-          wsgiApi<Spec>({ name: 'placement', image, user, port, files, mounts, answers: { up: '/' } }),
+          wsgiApiResources<Spec>({
+            name: 'placement',
+            image,
+            user: serviceUid,
+            port,
+            files: renderConfigFiles,
+            mounts: serviceMounts,
+            healthPaths: { startupPath: '/' },
+          }),
         ),
       },
-      Bootstrapped: catalogStep<Spec>(entry),
+      Bootstrapped: catalogRegistrationStep<Spec>(catalogEntry),
     },
-    cleanUp: cleanUpFor<Spec>(),
-    rebase: [acceptedData, otherCatalog],
-    conditions: certificateConditions,
-    status: (scope) => apiStatusOf(scope, endpoint(scope)),
+    cleanUp: serviceCleanUpJobs<Spec>(),
+    onDataReplaced: [checkpointPatchForAcceptedData, onKeystoneDataReplaced],
+    conditions: certificateExpiryConditions,
+    status: (scope) => buildApiStatus(scope, internalEndpoint(scope)),
   },
 );
 
-const conf = '/etc/placement/placement.conf';
+const configPath = '/etc/placement/placement.conf';
 
-function endpoint(scope: Scope<Spec>): string {
-  return serviceUrl(scope, 'api', port);
+function internalEndpoint(scope: RenderContext<Spec>): string {
+  return ownServiceUrl(scope, 'api', port);
 }
 
-function mounts(scope: Scope<Spec>): Mount[] {
-  return configMounts(scope, { [conf]: 'placement.conf' });
+function serviceMounts(scope: RenderContext<Spec>): ContainerMount[] {
+  return configFileMounts(scope, { [configPath]: 'placement.conf' });
 }
 
-function files(scope: Scope<Spec>): Files {
-  const database = databaseOf(scope);
+function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
+  const database = getServiceDatabase(scope);
   return {
-    'placement.conf': osloConfig('placement.conf', scope.cr.spec.extraConfig, {
+    'placement.conf': renderOsloConfig('placement.conf', scope.cr.spec.extraConfig, {
       DEFAULT: { use_stderr: true, state_path: '/tmp' },
-      placement_database: databaseSection(database),
-      cache: cacheSection(scope),
-      keystone_authtoken: authtokenSection(scope, entry.name, entry.type),
-      ...commonSections,
+      placement_database: databaseConfigSection(database),
+      cache: cacheConfigSection(scope),
+      keystone_authtoken: keystoneAuthtokenSection(scope, catalogEntry.name, catalogEntry.type),
+      ...commonOsloSections,
     }),
-    ...uwsgiFiles(scope, { module: 'placement.wsgi.api:application', port, conf, section: 'placement_database' }),
-    ...catalogFiles(scope, entry),
-    ...databaseFiles(database),
+    ...uwsgiConfigFiles(scope, {
+      module: 'placement.wsgi.api:application',
+      port,
+      conf: configPath,
+      section: 'placement_database',
+    }),
+    ...catalogJobFiles(scope, catalogEntry),
+    ...databaseSqlFiles(database),
   };
 }

@@ -1,39 +1,39 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { conditionOf, isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
-import { install } from '../../test/support/install.ts';
+import { conditionOf, isReady, createTestCluster, type TestCluster } from '../../test/support/cloud.ts';
+import { installStubCrd } from '../../test/support/install.ts';
 import { mentioning } from '../../test/support/messages.ts';
 import { BackendTLSPolicy, Builtin, HTTPRoute, type KubeObject, type ResourceType } from '../kube/object.ts';
 
-let cloud: TestCloud;
+let cloud: TestCluster;
 const gateway = { name: 'public', namespace: 'gateways' };
 /** The simulated cluster has no ingress controller. */
 const unchecked = { waitForAddress: false, waitForCertificate: false };
-const blocks = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
+const services = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 
 beforeEach(async () => {
-  cloud = await testCloud();
+  cloud = await createTestCluster();
   await cloud.start();
 });
 
-const write = (way?: object, more?: object) =>
+const applyExposure = (exposure?: object, overrides?: object) =>
   cloud.apply('OpenStackControlPlane', 'c', {
     ovnNetwork: {},
-    ...more,
-    ...(way === undefined ? {} : { endpoints: { public: way } }),
+    ...overrides,
+    ...(exposure === undefined ? {} : { endpoints: { public: exposure } }),
   });
 const cr = () => cloud.cr('OpenStackControlPlane', 'c');
-const until = async (holds: () => boolean): Promise<void> => {
-  expect(await cloud.clock.until(holds, 1_200_000)).toBe(true);
+const waitFor = async (isDone: () => boolean): Promise<void> => {
+  expect(await cloud.clock.advanceUntil(isDone, 1_200_000)).toBe(true);
 };
-const open = () => conditionOf(cr(), 'PublicEndpointsReady');
+const endpointsCondition = () => conditionOf(cr(), 'PublicEndpointsReady');
 const specOf = (object: KubeObject | undefined) => (object?.['spec'] ?? {}) as Record<string, unknown>;
 /** What stands in the catalog for users, by the resources that write it there. */
-const told = () => blocks.map((name) => specOf(cloud.cr(kindOf(name), `c-${name}`))['publicEndpoint']);
+const publicEndpoints = () => services.map((name) => specOf(cloud.cr(kindOf(name), `c-${name}`))['publicEndpoint']);
 const kindOf = (name: string): string => name.charAt(0).toUpperCase() + name.slice(1);
 const names = (type: ResourceType) => cloud.world.api.store.list(type, 'default').map(({ metadata }) => metadata.name);
 
 /** As the controller of the Gateway says whether it takes the routes as they are now. */
-async function answer(status: 'True' | 'False', message = ''): Promise<void> {
+async function setRouteAcceptance(status: 'True' | 'False', message = ''): Promise<void> {
   for (const route of cloud.world.api.store.list(HTTPRoute, 'default')) {
     const { name, generation } = route.metadata;
     const reason = status === 'True' ? 'Accepted' : 'NotAllowedByListeners';
@@ -46,27 +46,27 @@ async function answer(status: 'True' | 'False', message = ''): Promise<void> {
 
 describe('Users come in by a Gateway', () => {
   it('as soon as Gateway API is there, while all else goes on without', async () => {
-    await write({ domains: ['one.example.org'], gateway });
-    await until(() => conditionOf(cr(), 'CoreServicesReady')?.status === 'True');
+    await applyExposure({ domains: ['one.example.org'], gateway });
+    await waitFor(() => conditionOf(cr(), 'CoreServicesReady')?.status === 'True');
     expect(isReady(cr())).toBe(false);
-    expect(open()).toMatchObject({
+    expect(endpointsCondition()).toMatchObject({
       status: 'False',
       reason: 'CRDNotInstalled',
       message: mentioning('HTTPRoute', 'gateway.networking.k8s.io/v1'),
     });
-    expect(told()).toEqual(blocks.map(() => undefined));
+    expect(publicEndpoints()).toEqual(services.map(() => undefined));
 
-    await install(cloud, HTTPRoute);
-    await until(() => names(HTTPRoute).length === 5);
-    await until(() => open()?.reason === 'RouteNotAccepted');
-    expect(open()?.message).toEqual(mentioning('Gateway/public', 'gateways'));
-    await answer('False', 'no listener allows this namespace');
-    await until(() => open()?.message.includes('no listener allows this namespace') === true);
-    expect(told()).toEqual(blocks.map(() => undefined));
+    await installStubCrd(cloud, HTTPRoute);
+    await waitFor(() => names(HTTPRoute).length === 5);
+    await waitFor(() => endpointsCondition()?.reason === 'RouteNotAccepted');
+    expect(endpointsCondition()?.message).toEqual(mentioning('Gateway/public', 'gateways'));
+    await setRouteAcceptance('False', 'no listener allows this namespace');
+    await waitFor(() => endpointsCondition()?.message.includes('no listener allows this namespace') === true);
+    expect(publicEndpoints()).toEqual(services.map(() => undefined));
 
-    await answer('True');
-    await until(() => isReady(cr()));
-    expect(told()).toEqual(blocks.map((name) => `https://${name}.one.example.org`));
+    await setRouteAcceptance('True');
+    await waitFor(() => isReady(cr()));
+    expect(publicEndpoints()).toEqual(services.map((name) => `https://${name}.one.example.org`));
     expect(specOf(cloud.get(HTTPRoute, 'c-glance'))).toEqual({
       parentRefs: [{ group: 'gateway.networking.k8s.io', kind: 'Gateway', ...gateway }],
       hostnames: ['glance.one.example.org'],
@@ -83,33 +83,33 @@ describe('Users come in by a Gateway', () => {
 
     // A new domain is told to nobody before it leads in, and the old one leads in until it is taken out.
     const domains = ['two.example.org', 'one.example.org'];
-    await expect(write({ domains: ['two.example.org'], gateway })).rejects.toMatchObject({
+    await expect(applyExposure({ domains: ['two.example.org'], gateway })).rejects.toMatchObject({
       reason: 'Invalid',
       causes: [{ field: 'spec.endpoints.public' }],
     });
-    await write({ domains, gateway });
-    await until(() => open()?.reason === 'RouteNotAccepted');
+    await applyExposure({ domains, gateway });
+    await waitFor(() => endpointsCondition()?.reason === 'RouteNotAccepted');
     await cloud.clock.advance(60_000);
-    expect(told()).toEqual(blocks.map((name) => `https://${name}.one.example.org`));
-    expect(specOf(cloud.get(HTTPRoute, 'c-nova'))['hostnames']).toEqual(domains.map((each) => `nova.${each}`));
-    await answer('True');
-    await until(() => isReady(cr()) && told()[0] === 'https://keystone.two.example.org');
-    expect(told()).toEqual(blocks.map((name) => `https://${name}.two.example.org`));
+    expect(publicEndpoints()).toEqual(services.map((name) => `https://${name}.one.example.org`));
+    expect(specOf(cloud.get(HTTPRoute, 'c-nova'))['hostnames']).toEqual(domains.map((domain) => `nova.${domain}`));
+    await setRouteAcceptance('True');
+    await waitFor(() => isReady(cr()) && publicEndpoints()[0] === 'https://keystone.two.example.org');
+    expect(publicEndpoints()).toEqual(services.map((name) => `https://${name}.two.example.org`));
 
-    await write();
-    await until(() => isReady(cr()) && names(HTTPRoute).length === 0);
-    expect(told()).toEqual(blocks.map(() => undefined));
+    await applyExposure();
+    await waitFor(() => isReady(cr()) && names(HTTPRoute).length === 0);
+    expect(publicEndpoints()).toEqual(services.map(() => undefined));
   });
 });
 
 describe('A Gateway before APIs with TLS', () => {
-  const way = { domains: ['example.org'], gateway, consoles: true };
+  const exposure = { domains: ['example.org'], gateway, consoles: true };
   const tls = { tls: { enabled: true } };
   const modes = () => {
-    const all = blocks.map(
+    const all = services.map(
       (name) => specOf(cloud.cr(kindOf(name), `c-${name}`))['tls'] as { mode: string } | undefined,
     );
-    return [...new Set(all.map((one) => one?.mode ?? 'none'))].join();
+    return [...new Set(all.map((item) => item?.mode ?? 'none'))].join();
   };
   const backends = (name: string) =>
     (
@@ -117,36 +117,40 @@ describe('A Gateway before APIs with TLS', () => {
     )[0]?.backendRefs ?? [];
 
   /** With a gateway that takes every route; all the while no user is led to a port that its Service lacks. */
-  async function reach(holds: () => boolean): Promise<void> {
-    const look = (): boolean => {
+  async function acceptRoutesUntil(isDone: () => boolean): Promise<void> {
+    const checkBackends = (): boolean => {
       for (const { name, port } of names(HTTPRoute).flatMap(backends)) {
         const ports = specOf(cloud.get(Builtin.Service, name))['ports'] as { port: number }[] | undefined;
-        if (ports?.every((one) => one.port !== port) === true) throw new Error(`Service/${name} has no port ${port}`);
+        if (ports?.every((item) => item.port !== port) === true) throw new Error(`Service/${name} has no port ${port}`);
       }
-      return holds();
+      return isDone();
     };
     for (let round = 0; round < 200; round++) {
       // The clock goes from timer to timer, and none of the operator's may be so near.
       cloud.clock.after(10_000, () => {});
-      if (await cloud.clock.until(look, 10_000)) break;
-      await answer('True');
+      if (await cloud.clock.advanceUntil(checkBackends, 10_000)) break;
+      await setRouteAcceptance('True');
     }
-    expect(holds(), `${modes()}: ${conditionOf(cr(), 'Ready')?.message}`).toBe(true);
+    expect(isDone(), `${modes()}: ${conditionOf(cr(), 'Ready')?.message}`).toBe(true);
   }
 
   it.each([
-    { back: 'without TLS', last: 'none', again: () => write(way) },
+    { back: 'without TLS', finalMode: 'none', revert: () => applyExposure(exposure) },
     {
       back: 'where it is told to',
-      last: 'Preferred',
-      again: () => write({ ...way, gateway: { ...gateway, backendTLS: false } }, tls),
+      finalMode: 'Preferred',
+      revert: () => applyExposure({ ...exposure, gateway: { ...gateway, backendTLS: false } }, tls),
     },
-  ])('calls them so once it has said that it can, and goes back $back', async ({ last, again }) => {
-    await install(cloud, HTTPRoute);
-    await write(way, tls);
-    await reach(() => open()?.reason === 'CRDNotInstalled' && open()?.message.includes('BackendTLSPolicy') === true);
-    await install(cloud, BackendTLSPolicy);
-    await reach(() => conditionOf(cr(), 'Ready')?.reason === 'PolicyNotAccepted');
+  ])('calls them so once it has said that it can, and goes back $back', async ({ finalMode, revert }) => {
+    await installStubCrd(cloud, HTTPRoute);
+    await applyExposure(exposure, tls);
+    await acceptRoutesUntil(
+      () =>
+        endpointsCondition()?.reason === 'CRDNotInstalled' &&
+        endpointsCondition()?.message.includes('BackendTLSPolicy') === true,
+    );
+    await installStubCrd(cloud, BackendTLSPolicy);
+    await acceptRoutesUntil(() => conditionOf(cr(), 'Ready')?.reason === 'PolicyNotAccepted');
     expect(modes()).toBe('Preferred');
     expect(backends('c-nova')).toMatchObject([
       { port: 8774, weight: 1 },
@@ -161,17 +165,17 @@ describe('A Gateway before APIs with TLS', () => {
         { status },
         { subresource: 'status' },
       );
-    await reach(() => modes() === 'Required' && isReady(cr()));
+    await acceptRoutesUntil(() => modes() === 'Required' && isReady(cr()));
     expect(backends('c-nova')).toMatchObject([{ port: 13774, weight: 1 }]);
     expect(specOf(cloud.get(BackendTLSPolicy, 'c-neutron'))['validation']).toMatchObject({
       hostname: 'c-neutron-server.default.svc',
     });
     expect(backends('c-novnc')).toMatchObject([{ name: 'c-nova-novncproxy', port: 13080 }]);
-    const authority = cloud.get(Builtin.Secret, 'c-authority')?.['data'] as { 'tls.crt': string };
-    expect(cloud.get(Builtin.ConfigMap, 'c-ca-bundle')?.['data']).toEqual({ 'ca.crt': atob(authority['tls.crt']) });
+    const ca = cloud.get(Builtin.Secret, 'c-authority')?.['data'] as { 'tls.crt': string };
+    expect(cloud.get(Builtin.ConfigMap, 'c-ca-bundle')?.['data']).toEqual({ 'ca.crt': atob(ca['tls.crt']) });
 
-    await again();
-    await reach(() => modes() === last && isReady(cr()) && names(BackendTLSPolicy).length === 0);
+    await revert();
+    await acceptRoutesUntil(() => modes() === finalMode && isReady(cr()) && names(BackendTLSPolicy).length === 0);
     expect(backends('c-nova')).toMatchObject([{ port: 8774, weight: 1 }]);
     expect(cloud.get(Builtin.ConfigMap, 'c-ca-bundle')).toBeUndefined();
   });
@@ -181,14 +185,14 @@ describe('Users come in without a Gateway', () => {
   it('by an Ingress for each API, which has what its controller is told', async () => {
     const annotations = { 'nginx.ingress.kubernetes.io/proxy-body-size': '0' };
     const hosts = { keystone: ['id.example.org'] };
-    await write({
+    await applyExposure({
       domains: ['example.org'],
       hosts,
       port: 8443,
       ingress: { ...unchecked, className: 'nginx', annotations },
     });
-    await until(() => isReady(cr()));
-    expect(told().slice(0, 2)).toEqual(['https://id.example.org:8443', 'https://glance.example.org:8443']);
+    await waitFor(() => isReady(cr()));
+    expect(publicEndpoints().slice(0, 2)).toEqual(['https://id.example.org:8443', 'https://glance.example.org:8443']);
     const keystone = cloud.get(Builtin.Ingress, 'c-keystone');
     expect(keystone?.metadata.annotations).toMatchObject(annotations);
     expect(specOf(keystone)).toMatchObject({
@@ -201,36 +205,36 @@ describe('Users come in without a Gateway', () => {
   it('to consoles where they are asked for, which QEMU shows to the proxy alone', async () => {
     const file = (name: string): string =>
       atob((cloud.get(Builtin.Secret, 'c-nova-config')?.['data'] as Record<string, string> | undefined)?.[name] ?? '');
-    await write({ domains: ['example.org'], ingress: unchecked, consoles: true });
-    await until(() => isReady(cr()));
+    await applyExposure({ domains: ['example.org'], ingress: unchecked, consoles: true });
+    await waitFor(() => isReady(cr()));
     expect(file('nova-compute.conf')).toContain('novncproxy_base_url = https://novnc.example.org/vnc_lite.html\n');
     expect(file('qemu.conf')).toContain('vnc_tls = 1\nvnc_tls_x509_verify = 1\n');
     expect(file('nova.conf')).toContain('auth_schemes = vencrypt\n');
-    await write({ domains: ['example.org'], ingress: unchecked });
-    await until(() => isReady(cr()) && !names(Builtin.Ingress).includes('c-novnc'));
+    await applyExposure({ domains: ['example.org'], ingress: unchecked });
+    await waitFor(() => isReady(cr()) && !names(Builtin.Ingress).includes('c-novnc'));
     expect(file('nova-compute.conf')).not.toContain('server_listen');
     expect(file('qemu.conf')).toContain('vnc_tls = 1\n');
   });
 
   it('by a port of every node for each API', async () => {
-    await write({ domains: ['example.org'], service: { type: 'NodePort' } });
-    await until(() => isReady(cr()));
+    await applyExposure({ domains: ['example.org'], service: { type: 'NodePort' } });
+    await waitFor(() => isReady(cr()));
     const { ports } = specOf(cloud.get(Builtin.Service, 'c-nova-public')) as { ports: { nodePort: number }[] };
-    expect(told().at(-1)).toBe(`http://nova.example.org:${ports[0]?.nodePort}`);
+    expect(publicEndpoints().at(-1)).toBe(`http://nova.example.org:${ports[0]?.nodePort}`);
   });
 
   it('by the address that somebody gives each API, once he has', async () => {
-    await write({ service: { type: 'LoadBalancer', annotations: { 'example.org/pool': 'public' } } });
-    await until(() => open()?.reason === 'AddressPending');
-    expect(open()?.message).toMatch(/Service\/c-\w+-public/);
-    expect(told()).toEqual(blocks.map(() => undefined));
-    for (const [index, name] of blocks.entries()) {
+    await applyExposure({ service: { type: 'LoadBalancer', annotations: { 'example.org/pool': 'public' } } });
+    await waitFor(() => endpointsCondition()?.reason === 'AddressPending');
+    expect(endpointsCondition()?.message).toMatch(/Service\/c-\w+-public/);
+    expect(publicEndpoints()).toEqual(services.map(() => undefined));
+    for (const [index, name] of services.entries()) {
       const status = { loadBalancer: { ingress: [{ ip: `192.0.2.${index}` }] } };
       const ref = { namespace: 'default', name: `c-${name}-public` };
       await cloud.admin.mergePatch(Builtin.Service, ref, { status }, { subresource: 'status' });
     }
-    await until(() => isReady(cr()));
-    expect(told().slice(0, 2)).toEqual(['http://192.0.2.0:5000', 'http://192.0.2.1:9292']);
+    await waitFor(() => isReady(cr()));
+    expect(publicEndpoints().slice(0, 2)).toEqual(['http://192.0.2.0:5000', 'http://192.0.2.1:9292']);
     expect(cloud.get(Builtin.Service, 'c-nova-public')?.metadata.annotations).toMatchObject({
       'example.org/pool': 'public',
     });

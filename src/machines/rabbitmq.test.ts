@@ -1,49 +1,50 @@
 import type { V1Container, V1PodTemplateSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
-import { digest, live, marksOf, scopeWith } from '../../test/support/scope.ts';
+import { digest, buildLiveObject, ownershipAnnotationsFor, createRenderContext } from '../../test/support/scope.ts';
 import { Builtin } from '../kube/object.ts';
-import { fill } from './engine/text.ts';
+import { renderTemplate } from './engine/text.ts';
 import { rabbitmq } from './rabbitmq.ts';
 
 const keys = ['username', 'password', 'cookie'];
-const credentials = live(Builtin.Secret, 'a-credentials', {
+const credentials = buildLiveObject(Builtin.Secret, 'a-credentials', {
   digests: Object.fromEntries(keys.map((key) => [key, digest(key)])),
 });
-const certificate = live(Builtin.Secret, 'a-tls', {
+const certificate = buildLiveObject(Builtin.Secret, 'a-tls', {
   digests: { 'tls.key': digest('k'), 'tls.crt': digest('c'), 'ca.crt': digest('a') },
 });
 
-const claim = live(Builtin.PersistentVolumeClaim, 'data-a-0', {
-  metadata: { annotations: marksOf(Builtin.PersistentVolumeClaim, 'data-a-0', 'RabbitMQ/a') },
+const claim = buildLiveObject(Builtin.PersistentVolumeClaim, 'data-a-0', {
+  metadata: { annotations: ownershipAnnotationsFor(Builtin.PersistentVolumeClaim, 'data-a-0', 'RabbitMQ/a') },
 });
 
-function made(id: string) {
-  const child = rabbitmq.children.find((each) => each.id === id);
+function createActionFor(id: string) {
+  const resource = rabbitmq.managedResources.find((item) => item.id === id);
   const spec = rabbitmq.declaration.spec.parse({});
-  const due = child?.look(
-    scopeWith<unknown>({ kind: 'RabbitMQ', spec, objects: [credentials, certificate, claim] }),
-  ).due;
+  const due = resource?.observe(
+    createRenderContext<unknown>({ kind: 'RabbitMQ', spec, objects: [credentials, certificate, claim] }),
+  ).action;
   if (due?.verb !== 'create') throw new Error(`${id} is not made`);
   return due;
 }
 
 function container(): V1Container | undefined {
-  return (made('server').object['spec'] as { template: V1PodTemplateSpec }).template.spec?.containers[0];
+  return (createActionFor('server').object['spec'] as { template: V1PodTemplateSpec }).template.spec?.containers[0];
 }
 
 describe('the Pod of RabbitMQ', () => {
   it('is asked for its port while it starts: each rabbitmq-diagnostics is an Erlang that it would compete with', () => {
     expect(container()?.startupProbe).toMatchObject({ tcpSocket: { port: 5672 }, periodSeconds: 1 });
-    const ready = container()?.readinessProbe?.exec?.command?.at(-1);
-    expect(ready).toContain('/127.0.0.1/5672');
-    expect(ready).not.toContain('rabbitmq-diagnostics');
+    const readinessCommand = container()?.readinessProbe?.exec?.command?.at(-1);
+    expect(readinessCommand).toContain('/127.0.0.1/5672');
+    expect(readinessCommand).not.toContain('rabbitmq-diagnostics');
   });
 
   // detects-mutation: rabbitmq-definitions-not-loaded
   it('gives its user the password of the Secret at each start: from the environment it is taken once', () => {
-    const read = (file: string) => fill(made('config').files?.[file] ?? [], ({ key }) => `the ${key}`);
-    const [, file = ''] = /^load_definitions = \/etc\/rabbitmq\/(.+)$/m.exec(read('rabbitmq.conf')) ?? [];
-    expect(JSON.parse(read(file) || '{}')).toMatchObject({
+    const renderFile = (file: string) =>
+      renderTemplate(createActionFor('config').files?.[file] ?? [], ({ key }) => `the ${key}`);
+    const [, file = ''] = /^load_definitions = \/etc\/rabbitmq\/(.+)$/m.exec(renderFile('rabbitmq.conf')) ?? [];
+    expect(JSON.parse(renderFile(file) || '{}')).toMatchObject({
       users: [{ name: 'the username', password: 'the password' }],
       permissions: [{ user: 'the username', vhost: '/', configure: '.*', write: '.*', read: '.*' }],
     });

@@ -1,87 +1,96 @@
 import { z } from 'zod';
 import { Builtin } from '../kube/object.ts';
-import { quantityValue } from '../kube/quantity.ts';
-import type { Files } from './engine/child.ts';
+import { parseQuantity } from '../kube/quantity.ts';
+import type { FileTemplates } from './engine/child.ts';
 import { defineKind } from './engine/kind.ts';
-import { childName, type Scope } from './engine/scope.ts';
+import { managedResourceName, type RenderContext } from './engine/scope.ts';
 import {
-  brokerFiles,
-  brokerMember,
-  brokerMounts,
-  brokerNames,
-  brokers,
-  brokerSecrets,
-  hasQueues,
-  isBrokerCluster,
+  rabbitmqClusterFiles,
+  rabbitmqMemberContainer,
+  rabbitmqMemberMounts,
+  rabbitmqMemberResources,
+  rabbitmqStatefulSetOptions,
+  rabbitmqClusterSecrets,
+  queuesReplicatedProbeScript,
+  isRabbitmqClustered,
 } from './parts/data/broker-cluster.ts';
-import { hasLeastPrivilege, leastPrivilege } from './parts/access/least-privilege.ts';
-import { memberVolumes, unlessOfCluster } from './parts/data/copies.ts';
-import { neverOlder } from './parts/data/never-older.ts';
-import { roomAt } from './parts/data/room.ts';
-import { generated, password } from './parts/data/secret.ts';
-import { configFiles, sourceOf } from './parts/data/config.ts';
-import { certificateFiles, serverCertificate } from './parts/data/encryption.ts';
-import { volumeOf } from './parts/data/volume.ts';
-import { credentialsOf, amqpPort, amqpsPort, managementPort } from './parts/openstack/messaging.ts';
-import { ingressPolicy } from './parts/pods/network-policy.ts';
-import { apart, directPod, imageFor, type Program } from './parts/pods/pod-spec.ts';
-import { service } from './parts/pods/service.ts';
-import { statefulSet } from './parts/pods/stateful-set.ts';
-import { oneOrSeveral } from './parts/several.ts';
+import { isLeastPrivilegeEnabled, leastPrivilegeField } from './parts/access/least-privilege.ts';
+import { clusterMemberVolumes, rejectStandaloneOnClusterData } from './parts/data/copies.ts';
+import { preventDowngrade } from './parts/data/never-older.ts';
+import { diskSpaceProbeScript } from './parts/data/room.ts';
+import { generatedSecret, passwordGenerator } from './parts/data/secret.ts';
+import { configSecret, configSourceDigest } from './parts/data/config.ts';
+import { serverCertificateFiles, serverCertificateSecrets } from './parts/data/encryption.ts';
+import { singleReplicaVolume } from './parts/data/volume.ts';
 import {
-  clusterRules,
-  deletionPolicy,
-  image,
-  networkPolicy,
-  placement,
-  release,
-  releaseRules,
-  replicas,
-  spread,
-  storage,
+  rabbitmqCredentialsSecretName,
+  amqpPort,
+  amqpsPort,
+  rabbitmqManagementTlsPort,
+} from './parts/openstack/messaging.ts';
+import { ingressNetworkPolicy } from './parts/pods/network-policy.ts';
+import { podAntiAffinityFor, restrictedPodSpec, imageFor, type ContainerOptions } from './parts/pods/pod-spec.ts';
+import { serviceResource } from './parts/pods/service.ts';
+import { statefulSetResource } from './parts/pods/stateful-set.ts';
+import { singleOrClusteredResource } from './parts/several.ts';
+import {
+  clusterReplicaRules,
+  deletionPolicyField,
+  imageField,
+  networkPolicyField,
+  schedulingFields,
+  releaseField,
+  releaseMatchesImageRules,
+  replicasField,
+  spreadField,
+  storageField,
   storageRules,
 } from './parts/spec.ts';
 
 const spec = z.strictObject({
-  replicas: replicas(5),
-  image,
-  release,
-  ...placement,
-  storage,
+  replicas: replicasField(5),
+  image: imageField,
+  release: releaseField,
+  ...schedulingFields,
+  storage: storageField,
   clusterEnabled: z
     .boolean()
     .default(false)
     .describe(
       'Whether to run RabbitMQ as a cluster. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.',
     ),
-  spread,
-  networkPolicy,
-  leastPrivilege: leastPrivilege.describe(
+  spread: spreadField,
+  networkPolicy: networkPolicyField,
+  leastPrivilege: leastPrivilegeField.describe(
     'Whether each OpenStack service can have its own RabbitMQ user instead of sharing the administrator account. If true, the RabbitMQ management API accepts only TLS connections, on port 15671. If false, the management API also accepts plain HTTP on port 15672. Defaults to false.',
   ),
-  deletionPolicy,
+  deletionPolicy: deletionPolicyField,
 });
 
 type Spec = z.output<typeof spec>;
 
-const user = 42439;
+const serviceUid = 42439;
 
-const volume = {
+const dataVolumeOptions = {
   id: 'data',
   component: 'server',
-  set: brokers,
-  of: (scope: Scope<Spec>) => scope.name,
+  statefulSet: rabbitmqStatefulSetOptions,
+  statefulSetName: (scope: RenderContext<Spec>) => scope.name,
   replicas: (cr: Spec) => cr.replicas,
   storage: (cr: Spec) => cr.storage,
 };
-const data = oneOrSeveral(volumeOf<Spec>(volume), memberVolumes<Spec>(volume), isBrokerCluster);
+const dataVolumes = singleOrClusteredResource(
+  singleReplicaVolume<Spec>(dataVolumeOptions),
+  clusterMemberVolumes<Spec>(dataVolumeOptions),
+  isRabbitmqClustered,
+);
 
 /** RabbitMQ: one broker with one volume, or a cluster of several, by which the parts of Nova and Neutron speak to each other. */
 export const rabbitmq = defineKind(
   {
     kind: 'RabbitMQ',
     plural: 'rabbitmqs',
-    about: 'RabbitMQ deploys the message broker for Nova and Neutron, as a single server or a cluster.',
+    description: 'RabbitMQ deploys the message broker for Nova and Neutron, as a single server or a cluster.',
     spec,
     status: z.object({
       dataID: z
@@ -92,83 +101,91 @@ export const rabbitmq = defineKind(
           'Identifier that changes when a RabbitMQ volume is replaced. After a change, the OpenStack services recreate their RabbitMQ users. Present only if spec.leastPrivilege is true.',
         ),
     }),
-    rules: [...releaseRules, ...clusterRules('clusterEnabled', 'a RabbitMQ cluster'), ...storageRules],
+    rules: [
+      ...releaseMatchesImageRules,
+      ...clusterReplicaRules('clusterEnabled', 'a RabbitMQ cluster'),
+      ...storageRules,
+    ],
   },
   {
     version: 1,
-    scales: 'server',
-    recordOn: 'credentials',
-    reached: { users: [amqpPort, amqpsPort, managementPort], nodes: [amqpPort, amqpsPort] },
+    scaleTarget: 'server',
+    checkpointSecret: 'credentials',
+    allowFrom: { dependents: [amqpPort, amqpsPort, rabbitmqManagementTlsPort], nodes: [amqpPort, amqpsPort] },
     steps: {
       SecretsReady: {
-        about:
+        description:
           'The Secrets that contain the credentials, the Erlang cookie, the TLS certificate and the configuration exist.',
-        apply: [
-          ingressPolicy<Spec>(),
-          generated<Spec>({
+        resources: [
+          ingressNetworkPolicy<Spec>(),
+          generatedSecret<Spec>({
             id: 'credentials',
-            keys: { username: password(16), password: password(32), cookie: password(32) },
-            irreplaceable: (scope) => {
-              const name = claimOf(scope);
+            keys: { username: passwordGenerator(16), password: passwordGenerator(32), cookie: passwordGenerator(32) },
+            findDependentData: (scope) => {
+              const name = firstClaimName(scope);
               const claim = scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name });
               return claim === undefined
                 ? undefined
                 : `the RabbitMQ data on PersistentVolumeClaim/${name} was initialized with the credentials from that Secret`;
             },
-            rotate: { as: 'password', restarts: 'dependents', keys: ['password'] },
+            rotate: { target: 'password', restarts: 'dependents', keys: ['password'] },
           }),
-          ...serverCertificate<Spec>(),
-          configFiles<Spec>({ id: 'config', files }),
-          ...brokerSecrets,
+          ...serverCertificateSecrets<Spec>(),
+          configSecret<Spec>({ id: 'config', files: renderConfigFiles }),
+          ...rabbitmqClusterSecrets,
         ],
       },
       Deployed: {
-        about: 'RabbitMQ is running and accepts messages, and its data volumes are bound.',
-        apply: [
-          service<Spec>({
+        description: 'RabbitMQ is running and accepts messages, and its data volumes are bound.',
+        resources: [
+          serviceResource<Spec>({
             id: 'service',
             suffix: '',
-            to: 'server',
+            workloadId: 'server',
             ports: { amqp: amqpPort, amqps: amqpsPort, prometheus: 15692 },
             headless: true,
           }),
-          neverOlder(
-            statefulSet<Spec>({
+          preventDowngrade(
+            statefulSetResource<Spec>({
               id: 'server',
               suffix: '',
               service: (scope) => scope.name,
               replicas: (cr) => cr.replicas,
-              areMembers: isBrokerCluster,
-              unless: (scope) =>
-                isBrokerCluster(scope.cr.spec) ? undefined : unlessOfCluster(scope, volume, 'clusterEnabled: true'),
-              leaving: brokers.leaving,
+              isQuorumCluster: isRabbitmqClustered,
+              blockedBy: (scope) =>
+                isRabbitmqClustered(scope.cr.spec)
+                  ? undefined
+                  : rejectStandaloneOnClusterData(scope, dataVolumeOptions, 'clusterEnabled: true'),
+              scaleDownMode: rabbitmqStatefulSetOptions.scaleDownMode,
               image: (scope) => imageFor(scope, 'rabbitmq'),
               storage: (cr) => cr.storage,
-              config: (scope) => sourceOf(scope, files),
+              config: (scope) => configSourceDigest(scope, renderConfigFiles),
               pod: (scope) => ({
-                ...(isBrokerCluster(scope.cr.spec) ? apart(scope, 'server', scope.cr.spec.spread) : {}),
-                ...directPod(scope, {
+                ...(isRabbitmqClustered(scope.cr.spec)
+                  ? podAntiAffinityFor(scope, 'server', scope.cr.spec.spread)
+                  : {}),
+                ...restrictedPodSpec(scope, {
                   name: 'rabbitmq',
                   image: imageFor(scope, 'rabbitmq'),
-                  user,
+                  user: serviceUid,
                   // The wrapper on the PATH sends what the broker says to a file.
                   command: ['/usr/lib/rabbitmq/bin/rabbitmq-server'],
-                  env: environment(scope),
+                  env: brokerEnv(scope),
                   ports: {
                     amqp: amqpPort,
-                    management: hasLeastPrivilege(scope.cr.spec) ? managementPort : 15672,
+                    management: isLeastPrivilegeEnabled(scope.cr.spec) ? rabbitmqManagementTlsPort : 15672,
                     prometheus: 15692,
                   },
                   mounts: [
-                    { at: '/etc/rabbitmq', secret: childName(scope, 'config') },
-                    { at: '/var/lib/rabbitmq', volume: 'data' },
-                    { at: '/var/log/rabbitmq', empty: true },
-                    { at: '/tmp', empty: true },
-                    ...(isBrokerCluster(scope.cr.spec) ? brokerMounts(scope) : []),
+                    { path: '/etc/rabbitmq', secret: managedResourceName(scope, 'config') },
+                    { path: '/var/lib/rabbitmq', volume: 'data' },
+                    { path: '/var/log/rabbitmq', empty: true },
+                    { path: '/tmp', empty: true },
+                    ...(isRabbitmqClustered(scope.cr.spec) ? rabbitmqMemberMounts(scope) : []),
                   ],
                   // It listens once all else of it is up, and says nothing of connections without a word.
-                  startup: { ...listens, periodSeconds: 1, failureThreshold: 300 },
-                  readiness: takesMessages(scope.cr.spec),
+                  startup: { ...amqpPortProbe, periodSeconds: 1, failureThreshold: 300 },
+                  readiness: brokerReadinessProbe(scope.cr.spec),
                   // This starts an Erlang of its own, which takes long where processors are scarce; so it is asked seldom.
                   liveness: {
                     exec: { command: ['rabbitmq-diagnostics', '--quiet', 'ping'] },
@@ -176,21 +193,21 @@ export const rabbitmq = defineKind(
                     failureThreshold: 5,
                     timeoutSeconds: 60,
                   },
-                  grace: 60,
+                  gracePeriodSeconds: 60,
                   requests: { cpu: '100m' },
-                  placement: scope.cr.spec,
-                  ...(isBrokerCluster(scope.cr.spec) ? brokerMember(environment(scope)) : {}),
+                  scheduling: scope.cr.spec,
+                  ...(isRabbitmqClustered(scope.cr.spec) ? rabbitmqMemberContainer(brokerEnv(scope)) : {}),
                 }),
               }),
             }),
             { image: (scope) => imageFor(scope, 'rabbitmq') },
           ),
-          data,
-          ...brokerNames,
+          dataVolumes,
+          ...rabbitmqMemberResources,
         ],
       },
     },
-    status: dataOf,
+    status: dataIDStatus,
   },
 );
 
@@ -198,12 +215,12 @@ export const rabbitmq = defineKind(
  * With an alarm, the broker stands still for everybody who sends. Its metrics tell, which cost next to nothing; its own
  * tools would begin an Erlang each time.
  */
-const takesMessages = (cr: Spec) => ({
+const brokerReadinessProbe = (cr: Spec) => ({
   exec: {
     command: [
       'bash',
       '-ec',
-      `${isBrokerCluster(cr) ? hasQueues : ''}exec 3<>/dev/tcp/127.0.0.1/${amqpPort}
+      `${isRabbitmqClustered(cr) ? queuesReplicatedProbeScript : ''}exec 3<>/dev/tcp/127.0.0.1/${amqpPort}
 exec 4<>/dev/tcp/127.0.0.1/15692
 printf 'GET /metrics HTTP/1.0\\r\\n\\r\\n' >&4
 alarms=$(timeout 4 grep -oE '^rabbitmq_alarms_[a-z_]+ 1' <&4 || [ $? = 1 ])
@@ -211,31 +228,31 @@ if [ -n "$alarms" ]; then
   echo "RabbitMQ is blocking publishers because of a resource alarm: $alarms"
   exit 1
 fi
-${roomAt('/var/lib/rabbitmq')}`,
+${diskSpaceProbeScript('/var/lib/rabbitmq')}`,
     ],
   },
   periodSeconds: 10,
   timeoutSeconds: 5,
 });
 
-function environment(scope: Scope<Spec>): NonNullable<Program['env']> {
+function brokerEnv(scope: RenderContext<Spec>): NonNullable<ContainerOptions['env']> {
   return {
     HOME: '/var/lib/rabbitmq',
     RABBITMQ_LOGS: '-',
-    RABBITMQ_ERLANG_COOKIE: { secret: credentialsOf(scope.name), key: 'cookie' },
+    RABBITMQ_ERLANG_COOKIE: { secret: rabbitmqCredentialsSecretName(scope.name), key: 'cookie' },
     // Idle schedulers of Erlang otherwise spin for a while.
     RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '+sbwt none +sbwtdcpu none +sbwtdio none',
   };
 }
 
-const listens = { tcpSocket: { port: amqpPort }, timeoutSeconds: 5 };
+const amqpPortProbe = { tcpSocket: { port: amqpPort }, timeoutSeconds: 5 };
 
-function claimOf(scope: { readonly name: string }): string {
+function firstClaimName(scope: { readonly name: string }): string {
   return `data-${scope.name}-0`;
 }
 
 /** Before TLS 1.3 Erlang cannot read such a certificate. */
-const encrypted = [
+const amqpTlsOptions = [
   `listeners.ssl.default = ${amqpsPort}`,
   'ssl_options.certfile = /etc/rabbitmq/tls.crt',
   'ssl_options.keyfile = /etc/rabbitmq/tls.key',
@@ -244,19 +261,19 @@ const encrypted = [
 ];
 
 /** The TLS listener is always enabled, because Jobs remove the users of services after `leastPrivilege` is disabled. */
-const managed = encrypted.map((line) =>
+const managementTlsOptions = amqpTlsOptions.map((line) =>
   line.startsWith('listeners')
-    ? `management.ssl.port = ${managementPort}`
+    ? `management.ssl.port = ${rabbitmqManagementTlsPort}`
     : line.replace('ssl_options', 'management.ssl'),
 );
 
-function dataOf({ cr, record }: Scope<Spec>): { dataID?: string } {
-  const claims = new Set(Object.values(record.volumes).map((uid) => uid.slice(-8)));
-  return hasLeastPrivilege(cr.spec) && claims.size > 0 ? { dataID: [...claims].toSorted().join('-') } : {};
+function dataIDStatus({ cr, checkpoint }: RenderContext<Spec>): { dataID?: string } {
+  const claims = new Set(Object.values(checkpoint.volumes).map((uid) => uid.slice(-8)));
+  return isLeastPrivilegeEnabled(cr.spec) && claims.size > 0 ? { dataID: [...claims].toSorted().join('-') } : {};
 }
 
-function files(scope: Scope<Spec>): Files {
-  const secret = credentialsOf(scope.name);
+function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
+  const secret = rabbitmqCredentialsSecretName(scope.name);
   return {
     'rabbitmq.conf': [
       [
@@ -265,30 +282,30 @@ function files(scope: Scope<Spec>): Files {
         'load_definitions = /etc/rabbitmq/definitions.json',
         'log.console = true',
         'log.file = false',
-        watermark(scope.cr.spec),
-        ...encrypted,
-        ...managed,
-        ...(hasLeastPrivilege(scope.cr.spec) ? [] : ['management.tcp.port = 15672']),
+        memoryWatermarkOption(scope.cr.spec),
+        ...amqpTlsOptions,
+        ...managementTlsOptions,
+        ...(isLeastPrivilegeEnabled(scope.cr.spec) ? [] : ['management.tcp.port = 15672']),
         '',
       ].join('\n'),
     ],
     'definitions.json': [
       '{"users": [{"name": "',
-      { secret, key: 'username', as: 'json' },
+      { secret, key: 'username', encoding: 'json' },
       '", "password": "',
-      { secret, key: 'password', as: 'json' },
+      { secret, key: 'password', encoding: 'json' },
       '", "tags": ["administrator"]}], "vhosts": [{"name": "/"}], "permissions": [{"user": "',
-      { secret, key: 'username', as: 'json' },
+      { secret, key: 'username', encoding: 'json' },
       '", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}]}\n',
     ],
-    ...certificateFiles(scope),
+    ...serverCertificateFiles(scope),
     enabled_plugins: ['[rabbitmq_management,rabbitmq_prometheus].\n'],
-    ...(isBrokerCluster(scope.cr.spec) ? brokerFiles() : {}),
+    ...(isRabbitmqClustered(scope.cr.spec) ? rabbitmqClusterFiles() : {}),
   };
 }
 
 /** From there on it takes no messages. A share is of its node's memory: a member with a limit would be killed long before. */
-function watermark(cr: Spec): string {
-  const limit = isBrokerCluster(cr) ? quantityValue(cr.resources?.limits?.['memory']) : undefined;
+function memoryWatermarkOption(cr: Spec): string {
+  const limit = isRabbitmqClustered(cr) ? parseQuantity(cr.resources?.limits?.['memory']) : undefined;
   return `vm_memory_high_watermark.${limit === undefined ? 'relative = 0.4' : `absolute = ${Math.floor(limit * 0.6)}`}`;
 }

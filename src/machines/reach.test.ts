@@ -1,20 +1,26 @@
 import { expect, it } from 'vitest';
-import { digest, live, mariadbSaying, marksOf, scopeWith } from '../../test/support/scope.ts';
+import {
+  digest,
+  buildLiveObject,
+  readyMariaDbWithStatus,
+  ownershipAnnotationsFor,
+  createRenderContext,
+} from '../../test/support/scope.ts';
 import { Builtin } from '../kube/object.ts';
-import type { Kind } from './engine/kind.ts';
-import { fill } from './engine/text.ts';
+import type { KindDefinition } from './engine/kind.ts';
+import { renderTemplate } from './engine/text.ts';
 import { glance } from './glance.ts';
 import { nova } from './nova.ts';
 
 /** What services may reach by the word of a cloud's own users and administrators. */
-const secret = (name: string, of: string | undefined, ...keys: string[]) =>
-  live(Builtin.Secret, name, {
-    ...(of === undefined ? {} : { metadata: { annotations: marksOf(Builtin.Secret, name, of) } }),
+const secret = (name: string, owner: string | undefined, ...keys: string[]) =>
+  buildLiveObject(Builtin.Secret, name, {
+    ...(owner === undefined ? {} : { metadata: { annotations: ownershipAnnotationsFor(Builtin.Secret, name, owner) } }),
     digests: Object.fromEntries(keys.map((key) => [key, digest(key)])),
   });
 
 /** Renders one configuration file of a kind. */
-function fileOf(kind: Kind, name: string, spec: object = {}): string {
+function renderConfigFile(kind: KindDefinition, name: string, spec: object = {}): string {
   const objects = [
     secret('a-db-password', undefined, 'password'),
     secret('a-service-password', undefined, 'password', 'cache-key'),
@@ -22,12 +28,13 @@ function fileOf(kind: Kind, name: string, spec: object = {}): string {
     secret('mariadb-credentials', 'RabbitMQ/mariadb', 'username', 'password'),
   ];
   const parsed = kind.declaration.spec.parse(spec);
-  const peers = { identity: mariadbSaying({}) };
-  const scope = scopeWith<unknown>({ kind: kind.type.kind, spec: parsed, objects, peers });
-  const found = kind.children.find(({ id }) => id === 'config');
-  const look = found?.look(scope);
-  if (look?.due?.verb !== 'create') throw new Error(`the configuration is not written: ${look?.message}`);
-  return fill(look.due.files?.[name] ?? [], () => 'pw');
+  const peers = { identity: readyMariaDbWithStatus({}) };
+  const scope = createRenderContext<unknown>({ kind: kind.type.kind, spec: parsed, objects, dependencies: peers });
+  const configResource = kind.managedResources.find(({ id }) => id === 'config');
+  const observation = configResource?.observe(scope);
+  if (observation?.action?.verb !== 'create')
+    throw new Error(`the configuration is not written: ${observation?.message}`);
+  return renderTemplate(observation.action.files?.[name] ?? [], () => 'pw');
 }
 
 const compute = { file: 'nova-compute.conf', spec: { virtType: 'kvm' } };
@@ -35,7 +42,7 @@ const compute = { file: 'nova-compute.conf', spec: { virtType: 'kvm' } };
 it.each([compute, { file: 'nova.conf', spec: {} }])(
   'the catalog does not decide who tells Nova which devices of a node servers get: $file',
   ({ file, spec }) => {
-    const text = fileOf(nova, file, spec);
+    const text = renderConfigFile(nova, file, spec);
     expect(text).toContain('[cinder]\nendpoint_template = http://127.0.0.1:9/v3\n');
     for (const name of ['cyborg', 'manila'])
       expect(text).toContain(`[${name}]\nendpoint_override = http://127.0.0.1:9\n`);
@@ -47,7 +54,9 @@ it.each([compute, { file: 'nova.conf', spec: {} }])(
 
 it('users have Glance fetch no URL from inside the cluster, unless extraConfig lets them', () => {
   const option = { file: 'glance-api.conf', section: 'DEFAULT', key: 'enabled_import_methods' };
-  expect(fileOf(glance, 'glance-api.conf')).toContain('\nenabled_import_methods = [glance-direct]\n');
+  expect(renderConfigFile(glance, 'glance-api.conf')).toContain('\nenabled_import_methods = [glance-direct]\n');
   const extraConfig = [{ ...option, value: '[web-download]' }];
-  expect(fileOf(glance, 'glance-api.conf', { extraConfig })).toContain('\nenabled_import_methods = [web-download]\n');
+  expect(renderConfigFile(glance, 'glance-api.conf', { extraConfig })).toContain(
+    '\nenabled_import_methods = [web-download]\n',
+  );
 });

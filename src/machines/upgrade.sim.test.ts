@@ -1,24 +1,25 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { conditionOf, isReady, readyCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { conditionOf, isReady, createReadyCluster, type TestCluster } from '../../test/support/cloud.ts';
 import { mentioning } from '../../test/support/messages.ts';
 import { Builtin } from '../kube/object.ts';
 
 const services = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
-let cloud: TestCloud;
+let cloud: TestCluster;
 let operator: { kill(): void };
 
-const whole = () => cloud.cr('OpenStackControlPlane', 'c');
+const controlPlane = () => cloud.cr('OpenStackControlPlane', 'c');
 const service = (kind: string) => cloud.cr(kind, `c-${kind.toLowerCase()}`);
 const releaseOf = (kind: string) => (service(kind)?.['spec'] as { release?: string } | undefined)?.release;
 const releases = () => services.map(releaseOf);
 const specOf = (release: string, nova: object = { virtType: 'fake' }) => ({ release, ovnNetwork: {}, nova });
-const ask = (release: string, nova?: object) => cloud.apply('OpenStackControlPlane', 'c', specOf(release, nova));
-const until = async (holds: () => boolean): Promise<void> => {
-  expect(await cloud.clock.until(holds, 1_800_000)).toBe(true);
+const applyRelease = (release: string, nova?: object) =>
+  cloud.apply('OpenStackControlPlane', 'c', specOf(release, nova));
+const waitFor = async (condition: () => boolean): Promise<void> => {
+  expect(await cloud.clock.advanceUntil(condition, 1_800_000)).toBe(true);
 };
-const ready = (release: string) => until(() => isReady(whole()) && releaseOf('Nova') === release);
+const waitForRelease = (release: string) => waitFor(() => isReady(controlPlane()) && releaseOf('Nova') === release);
 /** Images of the APIs that run. */
-const running = () =>
+const runningReleases = () =>
   services.map((kind) => {
     const api = cloud.get(
       Builtin.Deployment,
@@ -35,7 +36,7 @@ const schemaJobs = (): string[] =>
   });
 
 beforeEach(async () => {
-  cloud = await readyCloud([['OpenStackControlPlane', 'c', specOf('2025.1')]], { delays: 'real-looking' });
+  cloud = await createReadyCluster([['OpenStackControlPlane', 'c', specOf('2025.1')]], { delays: 'real-looking' });
   operator = await cloud.start();
 });
 afterEach(() => {
@@ -45,105 +46,107 @@ afterEach(() => {
 
 describe('A cloud that is to be of another release', () => {
   it('gets there service by service, and each is Ready before the next one begins', async () => {
-    const seen: string[] = [];
-    await ask('2026.1');
-    await until(() => {
-      const now = releases().join(' ');
-      if (seen.at(-1) === now) return isReady(whole()) && releaseOf('Nova') === '2026.1';
-      const moved = services.filter((kind) => releaseOf(kind) === '2026.1').slice(0, -1);
-      expect(moved.filter((kind) => !isReady(service(kind)))).toEqual([]);
-      seen.push(now);
+    const history: string[] = [];
+    await applyRelease('2026.1');
+    await waitFor(() => {
+      const current = releases().join(' ');
+      if (history.at(-1) === current) return isReady(controlPlane()) && releaseOf('Nova') === '2026.1';
+      const upgraded = services.filter((kind) => releaseOf(kind) === '2026.1').slice(0, -1);
+      expect(upgraded.filter((kind) => !isReady(service(kind)))).toEqual([]);
+      history.push(current);
       return false;
     });
     const [old, next] = ['2025.1', '2026.1'];
-    expect(seen).toEqual([1, 2, 3, 4, 5].map((count) => services.map((_, at) => (at < count ? next : old)).join(' ')));
-    expect(running()).toEqual(services.map(() => next));
-    expect(whole()?.['status']).toMatchObject({ release: next });
+    expect(history).toEqual(
+      [1, 2, 3, 4, 5].map((count) => services.map((_, index) => (index < count ? next : old)).join(' ')),
+    );
+    expect(runningReleases()).toEqual(services.map(() => next));
+    expect(controlPlane()?.['status']).toMatchObject({ release: next });
     // What holds data below them is moved by none of it.
     expect(cloud.cr('MariaDB', 'c-mariadb')?.['spec']).toMatchObject({ release: old });
   });
 
   it('stays as it is behind the service that does not get there, and goes on when that is mended', async () => {
-    const undo = cloud.world.behave((pod) => pod.metadata.name.startsWith('c-placement-db-sync'), {
+    const undo = cloud.world.overridePodBehavior((pod) => pod.metadata.name.startsWith('c-placement-db-sync'), {
       exitCode: 1,
       log: 'nothing was changed',
     });
-    await ask('2026.1');
-    await until(() => releaseOf('Placement') === '2026.1');
+    await applyRelease('2026.1');
+    await waitFor(() => releaseOf('Placement') === '2026.1');
     await cloud.clock.advance(600_000);
-    expect(running()).toEqual(['2026.1', '2026.1', '2025.1', '2025.1', '2025.1']);
-    expect(conditionOf(whole(), 'Ready')).toMatchObject({ status: 'False' });
-    expect(conditionOf(whole(), 'Available')).toMatchObject({ status: 'True' });
-    expect(whole()?.['status']).toMatchObject({ release: '2025.1 → 2026.1' });
+    expect(runningReleases()).toEqual(['2026.1', '2026.1', '2025.1', '2025.1', '2025.1']);
+    expect(conditionOf(controlPlane(), 'Ready')).toMatchObject({ status: 'False' });
+    expect(conditionOf(controlPlane(), 'Available')).toMatchObject({ status: 'True' });
+    expect(controlPlane()?.['status']).toMatchObject({ release: '2025.1 → 2026.1' });
     undo();
-    await ready('2026.1');
+    await waitForRelease('2026.1');
   });
 
   it('is refused where there is no way, and nothing of it is touched', async () => {
-    await ask('2026.2');
-    await until(() => conditionOf(service('Keystone'), 'Stalled')?.reason === 'IncompatibleRelease');
+    await applyRelease('2026.2');
+    await waitFor(() => conditionOf(service('Keystone'), 'Stalled')?.reason === 'IncompatibleRelease');
     expect(conditionOf(service('Keystone'), 'Stalled')?.message).toEqual(
       mentioning('spec.release', '2025.2', '2026.1'),
     );
     await cloud.clock.advance(600_000);
-    expect(running()).toEqual(services.map(() => '2025.1'));
+    expect(runningReleases()).toEqual(services.map(() => '2025.1'));
     expect(releases()).toEqual(['2026.2', '2025.1', '2025.1', '2025.1', '2025.1']);
-    await ask('2025.1');
-    await ready('2025.1');
+    await applyRelease('2025.1');
+    await waitForRelease('2025.1');
   });
 
   it('goes back until Nova is replaced, the last one first, and no schema program runs for it; nor when it comes again', async () => {
     const [old, next] = ['2025.1', '2026.1'];
-    const waits = { virtType: 'fake', release: old };
+    const pinnedNova = { virtType: 'fake', release: old };
     const others = ['Keystone', 'Glance', 'Placement', 'Neutron'];
-    await ask(next, waits);
-    await until(() => isReady(whole()) && releaseOf('Neutron') === next);
+    await applyRelease(next, pinnedNova);
+    await waitFor(() => isReady(controlPlane()) && releaseOf('Neutron') === next);
     expect(releases()).toEqual([...others.map(() => next), old]);
     const before = schemaJobs();
-    const seen: string[] = [];
-    await ask(old);
-    await until(() => {
-      const now = releases().join(' ');
-      if (seen.at(-1) !== now) seen.push(now);
-      return isReady(whole()) && releaseOf('Keystone') === old;
+    const history: string[] = [];
+    await applyRelease(old);
+    await waitFor(() => {
+      const current = releases().join(' ');
+      if (history.at(-1) !== current) history.push(current);
+      return isReady(controlPlane()) && releaseOf('Keystone') === old;
     });
-    expect(seen.slice(-4)).toEqual(
-      [3, 2, 1, 0].map((count) => services.map((_, at) => (at < count ? next : old)).join(' ')),
+    expect(history.slice(-4)).toEqual(
+      [3, 2, 1, 0].map((count) => services.map((_, index) => (index < count ? next : old)).join(' ')),
     );
-    expect(running()).toEqual(services.map(() => old));
-    await ask(next, waits);
-    await until(() => isReady(whole()) && releaseOf('Neutron') === next);
+    expect(runningReleases()).toEqual(services.map(() => old));
+    await applyRelease(next, pinnedNova);
+    await waitFor(() => isReady(controlPlane()) && releaseOf('Neutron') === next);
     expect(schemaJobs()).toEqual(before);
   });
 
   it('has no way back once Nova is there: it would not start, and all stays as it is', async () => {
-    await ask('2026.1');
-    await ready('2026.1');
-    await ask('2025.1');
-    await until(() => conditionOf(service('Nova'), 'Stalled')?.reason === 'IncompatibleRelease');
+    await applyRelease('2026.1');
+    await waitForRelease('2026.1');
+    await applyRelease('2025.1');
+    await waitFor(() => conditionOf(service('Nova'), 'Stalled')?.reason === 'IncompatibleRelease');
     await cloud.clock.advance(600_000);
-    expect(running()).toEqual(services.map(() => '2026.1'));
-    expect(conditionOf(whole(), 'Available')).toMatchObject({ status: 'True' });
-    await ask('2026.1');
-    await ready('2026.1');
+    expect(runningReleases()).toEqual(services.map(() => '2026.1'));
+    expect(conditionOf(controlPlane(), 'Available')).toMatchObject({ status: 'True' });
+    await applyRelease('2026.1');
+    await waitForRelease('2026.1');
   });
 
   it.each([2, 11, 20])(
     'goes back from wherever it is after %d seconds, by no schema program of the old release',
     async (seconds) => {
-      const old = schemaJobs();
-      await ask('2026.1');
+      const initialJobs = schemaJobs();
+      await applyRelease('2026.1');
       await cloud.clock.advance(seconds * 1000);
-      await ask('2025.1');
+      await applyRelease('2025.1');
       const images = new Set<string>();
-      await until(() => {
-        for (const job of schemaJobs()) if (!old.includes(job)) images.add(job.split(' ')[1] ?? '');
-        return isReady(whole()) && releases().every((each) => each === '2025.1');
+      await waitFor(() => {
+        for (const job of schemaJobs()) if (!initialJobs.includes(job)) images.add(job.split(' ')[1] ?? '');
+        return isReady(controlPlane()) && releases().every((release) => release === '2025.1');
       });
-      expect(running()).toEqual(services.map(() => '2025.1'));
+      expect(runningReleases()).toEqual(services.map(() => '2025.1'));
       expect([...images].filter((image) => image === '2025.1')).toEqual([]);
-      await ask('2026.1');
-      await ready('2026.1');
+      await applyRelease('2026.1');
+      await waitForRelease('2026.1');
     },
   );
 });

@@ -1,71 +1,71 @@
 import { describe, expect, it } from 'vitest';
-import { isReady, testCloud } from '../../test/support/cloud.ts';
+import { isReady, createTestCluster } from '../../test/support/cloud.ts';
 import { mentioning, mentions } from '../../test/support/messages.ts';
 import { ApiError } from '../kube/errors.ts';
-import { Builtin, resourceName } from '../kube/object.ts';
-import { crdFor } from '../machines/engine/documents/crd.ts';
+import { Builtin, qualifiedResourceName } from '../kube/object.ts';
+import { buildCrd } from '../machines/engine/documents/crd.ts';
 import { kinds } from '../machines/index.ts';
-import { definitionsOf, tellOfDefinitions } from './definitions.ts';
-import { cachesAreSynced } from './serving/checks.ts';
-import { createLog } from './serving/log.ts';
+import { findUnavailableCrds, logUnavailableCrds } from './definitions.ts';
+import { cacheSyncCheck } from './serving/checks.ts';
+import { createLogger } from './serving/log.ts';
 
 const memcached = kinds.find(({ declaration }) => declaration.kind === 'Memcached')!;
-const name = resourceName(memcached.type);
+const name = qualifiedResourceName(memcached.type);
 
-async function withLog() {
-  const cloud = await testCloud();
+async function createClusterWithLog() {
+  const cloud = await createTestCluster();
   const lines: { level: string; msg: string; reason?: string; err?: object }[] = [];
   const destination = { write: (line: string) => void lines.push(JSON.parse(line) as (typeof lines)[number]) };
-  return { cloud, lines, log: createLog({ clock: cloud.clock, destination }) };
+  return { cloud, lines, log: createLogger({ clock: cloud.clock, destination }) };
 }
 
 describe('the definitions of our kinds', () => {
   it('are looked at before anything is done: one that is missing is told with the command that brings it', async () => {
-    const { cloud, lines, log } = await withLog();
+    const { cloud, lines, log } = await createClusterWithLog();
     await cloud.admin.delete(Builtin.CustomResourceDefinition, { name });
     await cloud.clock.advance(1000);
-    const found = await definitionsOf(cloud.admin, kinds);
-    expect(found).toEqual({ missing: [name], ending: [] });
-    tellOfDefinitions(log, found);
+    const unavailable = await findUnavailableCrds(cloud.admin, kinds);
+    expect(unavailable).toEqual({ missing: [name], terminating: [] });
+    logUnavailableCrds(log, unavailable);
     expect(lines).toMatchObject([{ level: 'warn', msg: mentioning(name, 'kubectl apply --server-side -k crds/') }]);
     cloud.world.stop();
   });
 
   it('that are being deleted are told loudly', async () => {
-    const { cloud, lines, log } = await withLog();
+    const { cloud, lines, log } = await createClusterWithLog();
     await cloud.apply('Memcached', 'memcached', {}, { finalizers: ['example.com/held'] });
     await cloud.admin.delete(Builtin.CustomResourceDefinition, { name });
     await cloud.clock.advance(1000);
-    const found = await definitionsOf(cloud.admin, kinds);
-    expect(found).toEqual({ missing: [], ending: [name] });
-    tellOfDefinitions(log, found);
+    const unavailable = await findUnavailableCrds(cloud.admin, kinds);
+    expect(unavailable).toEqual({ missing: [], terminating: [name] });
+    logUnavailableCrds(log, unavailable);
     expect(lines).toMatchObject([{ level: 'error', msg: expect.stringContaining(name) }]);
     cloud.world.stop();
   });
 
   it('count as there where they may not be read, and say nothing where all is well', async () => {
-    const { cloud, lines, log } = await withLog();
+    const { cloud, lines, log } = await createClusterWithLog();
     const get = () => Promise.reject(new ApiError('Forbidden', 'no'));
-    expect(await definitionsOf({ ...cloud.admin, get }, kinds)).toEqual({ missing: [], ending: [] });
-    tellOfDefinitions(log, await definitionsOf(cloud.admin, kinds));
+    expect(await findUnavailableCrds({ ...cloud.admin, get }, kinds)).toEqual({ missing: [], terminating: [] });
+    logUnavailableCrds(log, await findUnavailableCrds(cloud.admin, kinds));
     expect(lines).toEqual([]);
     cloud.world.stop();
   });
 
   it('are waited for: readiness and one line of the log name what is missing, and it goes on once that is there', async () => {
-    const { cloud, lines, log } = await withLog();
+    const { cloud, lines, log } = await createClusterWithLog();
     await cloud.admin.delete(Builtin.CustomResourceDefinition, { name });
     await cloud.clock.advance(1000);
     const operator = await cloud.start({ log });
-    const isReadyToWork = cachesAreSynced(() => operator.caches.reflectors);
+    const readinessCheck = cacheSyncCheck(() => operator.caches.reflectors);
     await cloud.clock.advance(200_000);
-    expect(isReadyToWork()).toMatch(mentions(name, 'kubectl apply --server-side -k crds/'));
+    expect(readinessCheck()).toMatch(mentions(name, 'kubectl apply --server-side -k crds/'));
     expect(lines.filter(({ reason }) => reason?.includes(name))).toHaveLength(1);
     expect(lines.filter(({ err }) => err !== undefined)).toEqual([]);
-    await cloud.admin.create(Builtin.CustomResourceDefinition, crdFor(memcached));
+    await cloud.admin.create(Builtin.CustomResourceDefinition, buildCrd(memcached));
     await cloud.apply('Memcached', 'memcached');
-    expect(await cloud.clock.until(() => isReady(cloud.cr('Memcached', 'memcached')), 120_000)).toBe(true);
-    expect(isReadyToWork()).toBeUndefined();
+    expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('Memcached', 'memcached')), 120_000)).toBe(true);
+    expect(readinessCheck()).toBeUndefined();
     operator.kill();
     cloud.world.stop();
   });

@@ -1,27 +1,30 @@
 import type { Logger } from 'pino';
 import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
-import { Builtin, resourceName } from '../kube/object.ts';
-import type { Kind } from '../machines/engine/kind.ts';
+import { Builtin, qualifiedResourceName } from '../kube/object.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
 
 /** How those that are missing come. */
-export const applyDefinitions = 'kubectl apply --server-side -k crds/';
+export const installCrdsCommand = 'kubectl apply --server-side -k crds/';
 
 /** Names of CustomResourceDefinitions that are not there, or that are being deleted with all of their resources. */
-export interface Definitions {
+export interface UnavailableCrds {
   readonly missing: readonly string[];
-  readonly ending: readonly string[];
+  readonly terminating: readonly string[];
 }
 
 /** What stands of the definitions of these kinds. One that may not be read counts as there. */
-export async function definitionsOf(client: KubeClient, kinds: readonly Kind[]): Promise<Definitions> {
-  const names = kinds.map(({ type }) => resourceName(type));
-  const standings = await Promise.all(names.map((name) => standingOf(client, name)));
-  const those = (standing: string): string[] => names.filter((_, index) => standings[index] === standing);
-  return { missing: those('missing'), ending: those('ending') };
+export async function findUnavailableCrds(
+  client: KubeClient,
+  kinds: readonly KindDefinition[],
+): Promise<UnavailableCrds> {
+  const names = kinds.map(({ type }) => qualifiedResourceName(type));
+  const states = await Promise.all(names.map((name) => getCrdState(client, name)));
+  const namesInState = (state: string): string[] => names.filter((_, index) => states[index] === state);
+  return { missing: namesInState('missing'), terminating: namesInState('ending') };
 }
 
-async function standingOf(client: KubeClient, name: string): Promise<'missing' | 'ending' | 'there'> {
+async function getCrdState(client: KubeClient, name: string): Promise<'missing' | 'ending' | 'there'> {
   try {
     const { metadata } = await client.get(Builtin.CustomResourceDefinition, { name });
     return metadata.deletionTimestamp === undefined ? 'there' : 'ending';
@@ -31,14 +34,14 @@ async function standingOf(client: KubeClient, name: string): Promise<'missing' |
 }
 
 /** Said before anything is done: without a definition nothing can be, and with one that ends a cloud may go with it. */
-export function tellOfDefinitions(log: Logger, { missing, ending }: Definitions): void {
+export function logUnavailableCrds(log: Logger, { missing, terminating }: UnavailableCrds): void {
   if (missing.length > 0)
     log.warn(
-      `Required CRDs are not installed: ${missing.join(', ')}. Reconciliation starts after you install them. In the source directory of this operator version, run: ${applyDefinitions}`,
+      `Required CRDs are not installed: ${missing.join(', ')}. Reconciliation starts after you install them. In the source directory of this operator version, run: ${installCrdsCommand}`,
     );
-  if (ending.length > 0)
+  if (terminating.length > 0)
     log.error(
-      `CRDs are being deleted, which also deletes all of their custom resources: ${ending.join(', ')}. ` +
-        `Workloads and data are kept. To re-adopt them, run ${applyDefinitions}, and then reapply your resources`,
+      `CRDs are being deleted, which also deletes all of their custom resources: ${terminating.join(', ')}. ` +
+        `Workloads and data are kept. To re-adopt them, run ${installCrdsCommand}, and then reapply your resources`,
     );
 }

@@ -1,48 +1,48 @@
 import { createHmac, createSecretKey } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeClient } from '../kube/client.ts';
-import { isApiError, isNamespaceEnding } from '../kube/errors.ts';
+import { isApiError, isNamespaceTerminatingError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { type Clock, type Random, sleep } from '../kube/ports.ts';
 import { Reflector } from './caches/reflector.ts';
 import { Store } from './caches/store.ts';
 
-const name = 'openstack-operator-digest-key';
+const digestKeySecretName = 'openstack-operator-digest-key';
 
 /** Sends a request, and sends it again for as long as that may help. */
-type Asking = <Answer>(request: () => Promise<Answer>) => Promise<Answer>;
+type RequestRunner = <T>(request: () => Promise<T>) => Promise<T>;
 
 /**
  * The function that makes keyed digests, `<key id>:<32 hex digits>`. Its key is a Secret in the operator's namespace,
  * made once, shared by all replicas and kept for ever: with another key no digest can be compared with an earlier one.
  * With `patience`, a server that is busy is asked again until it answers, and one that is not there for a minute.
  */
-export async function loadDigest(
+export async function loadDigestFunction(
   client: KubeClient,
   namespace: string,
   random: Random,
   signal: AbortSignal,
-  patience?: { readonly clock: Clock; readonly onRetry: (error: unknown) => void },
+  retry?: { readonly clock: Clock; readonly onRetry: (error: unknown) => void },
 ): Promise<(text: string) => string> {
-  const asked: Asking = patience === undefined ? (request) => request() : patiently({ ...patience, signal });
-  const ref = { namespace, name };
+  const send: RequestRunner = retry === undefined ? (request) => request() : createRetryingRunner({ ...retry, signal });
+  const ref = { namespace, name: digestKeySecretName };
   for (;;) {
     try {
-      const secret = await asked(() => client.get(Builtin.Secret, ref, { signal }));
+      const secret = await send(() => client.get(Builtin.Secret, ref, { signal }));
       const key = Buffer.from(((secret['data'] ?? {}) as Record<string, string>)['key'] ?? '', 'base64');
       if (key.length < 32)
         throw new Error(
-          `Secret ${namespace}/${name} does not contain a key of at least 32 bytes. Restore it from a backup, or delete it to generate a new key`,
+          `Secret ${namespace}/${digestKeySecretName} does not contain a key of at least 32 bytes. Restore it from a backup, or delete it to generate a new key`,
         );
-      return digestWith(key);
+      return createDigestFunction(key);
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
     }
     const key = Buffer.from(random.bytes(32)).toString('base64');
     const metadata = { ...ref, labels: { 'app.kubernetes.io/part-of': 'openstack-operator' } };
-    const made = { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', data: { key } };
+    const newSecret = { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', data: { key } };
     try {
-      await asked(() => client.create(Builtin.Secret, made, { signal }));
+      await send(() => client.create(Builtin.Secret, newSecret, { signal }));
     } catch (error) {
       // Another replica was quicker: its key is the one.
       if (!isApiError(error, 'AlreadyExists')) throw error;
@@ -50,27 +50,28 @@ export async function loadDigest(
   }
 }
 
-const patienceMs = 60_000;
+const networkRetryTimeoutMs = 60_000;
 /** What a server says, or does not, that is busy or just starting. */
-const BUSY = ['Conflict', 'TooManyRequests', 'ServerError', 'Timeout'] as const;
+const TRANSIENT_REASONS = ['Conflict', 'TooManyRequests', 'ServerError', 'Timeout'] as const;
 
 /** Each request by itself: where every other one fails, a sequence of them would hardly ever succeed as a whole. */
-function patiently(options: {
+function createRetryingRunner(options: {
   readonly clock: Clock;
   readonly onRetry: (error: unknown) => void;
   readonly signal: AbortSignal;
-}): Asking {
+}): RequestRunner {
   const { clock, onRetry, signal } = options;
-  const until = clock.monotonic() + patienceMs;
+  const deadline = clock.monotonic() + networkRetryTimeoutMs;
   return async (request) => {
-    for (let pauseMs = 500; ; pauseMs = Math.min(pauseMs * 2, 10_000)) {
+    for (let delayMs = 500; ; delayMs = Math.min(delayMs * 2, 10_000)) {
       try {
         return await request();
       } catch (error) {
-        const mayPass = isApiError(error, ...BUSY) || (isApiError(error, 'Network') && clock.monotonic() < until);
-        if (!mayPass) throw error;
+        const isTransient =
+          isApiError(error, ...TRANSIENT_REASONS) || (isApiError(error, 'Network') && clock.monotonic() < deadline);
+        if (!isTransient) throw error;
         onRetry(error);
-        await sleep(clock, pauseMs, signal);
+        await sleep(clock, delayMs, signal);
         signal.throwIfAborted();
       }
     }
@@ -81,48 +82,48 @@ function patiently(options: {
  * Watches the Secret with the key until the signal aborts, and puts it back where somebody has deleted it: an operator
  * that starts without it would know nothing of what it made. Resolves when the Secret is watched.
  */
-export async function keepDigestKey(options: {
+export async function watchAndRestoreDigestKey(options: {
   readonly client: KubeClient;
   readonly clock: Clock;
   readonly random: Random;
   readonly namespace: string;
   readonly signal: AbortSignal;
-  readonly tell: (message: string) => void;
+  readonly onWarning: (message: string) => void;
   readonly onError: (error: unknown) => void;
 }): Promise<void> {
-  const { client, namespace, signal, tell, onError } = options;
-  const at = `Secret ${namespace}/${name}`;
+  const { client, namespace, signal, onWarning, onError } = options;
+  const secretLabel = `Secret ${namespace}/${digestKeySecretName}`;
   const store = new Store();
-  let kept: KubeObject | undefined;
-  const putBack = async (secret: KubeObject): Promise<void> => {
-    const metadata = { namespace, name, labels: secret.metadata.labels ?? {} };
+  let original: KubeObject | undefined;
+  const restore = async (secret: KubeObject): Promise<void> => {
+    const metadata = { namespace, name: digestKeySecretName, labels: secret.metadata.labels ?? {} };
     try {
       await client.create(Builtin.Secret, { ...secret, metadata }, { signal });
-      tell(
-        `${at} was deleted, and the operator restored it. Include this Secret in your backups: the operator needs its key to recognize the objects that it created`,
+      onWarning(
+        `${secretLabel} was deleted, and the operator restored it. Include this Secret in your backups: the operator needs its key to recognize the objects that it created`,
       );
     } catch (error) {
       // Another replica was quicker, or the namespace goes and the operator with it.
-      if (!isApiError(error, 'AlreadyExists') && !isNamespaceEnding(error)) onError(error);
+      if (!isApiError(error, 'AlreadyExists') && !isNamespaceTerminatingError(error)) onError(error);
     }
   };
   store.onChange(({ new: live }) => {
     if (live === undefined) {
-      if (kept !== undefined) void putBack(kept);
+      if (original !== undefined) void restore(original);
       return;
     }
-    kept ??= live;
-    if (!isDeepStrictEqual(live['data'], kept['data']))
-      tell(`The key in ${at} has changed. Restart all operator replicas to use the new key`);
+    original ??= live;
+    if (!isDeepStrictEqual(live['data'], original['data']))
+      onWarning(`The key in ${secretLabel} has changed. Restart all operator replicas to use the new key`);
   });
-  const fieldSelector = `metadata.name=${name}`;
+  const fieldSelector = `metadata.name=${digestKeySecretName}`;
   const reflector = new Reflector({ ...options, type: Builtin.Secret, fieldSelector, store });
   void reflector.start(signal);
   await reflector.synced;
 }
 
 /** HMAC-SHA-256, cut to 128 bits; the id tells one key from another and nothing more. */
-export function digestWith(key: Uint8Array): (text: string) => string {
+export function createDigestFunction(key: Uint8Array): (text: string) => string {
   // Made once: making it anew costs more than the digest.
   const secret = createSecretKey(key);
   const hmac = (text: string): string => createHmac('sha256', secret).update(text).digest('hex');

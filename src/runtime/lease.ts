@@ -2,7 +2,7 @@ import type { KubeClient } from '../kube/client.ts';
 import { ApiError, isApiError } from '../kube/errors.ts';
 import { apiVersionOf, Builtin, type KubeObject, type ObjectRef } from '../kube/object.ts';
 import { sleep, type Clock, type Random } from '../kube/ports.ts';
-import { isNewer } from './caches/store.ts';
+import { isNewerResourceVersion } from './caches/store.ts';
 
 /**
  * At most one of several processes leads, by a Lease, with client-go's rules:
@@ -22,9 +22,9 @@ export class LeaderElector {
   readonly #timing: LeaseTiming;
   readonly #ref: { namespace: string; name: string };
   /** The Lease as last seen or written, and when it was last seen to change. */
-  #seen: { lease: Lease; changedAt: number } | undefined;
+  #observed: { lease: Lease; changedAt: number } | undefined;
   /** It is the Lease of an earlier time, and nobody has written it since. */
-  #isUndone = false;
+  #isRolledBack = false;
   /** While leading: when the last successful renewal was sent. */
   #renewedAt: number | undefined;
 
@@ -47,7 +47,7 @@ export class LeaderElector {
 
   /** Who leads as far as we know. */
   get holder(): string | undefined {
-    return this.#seen?.lease.spec.holderIdentity || undefined;
+    return this.#observed?.lease.spec.holderIdentity || undefined;
   }
 
   /** Milliseconds since the last renewal was sent; undefined while not leading. */
@@ -61,19 +61,19 @@ export class LeaderElector {
    * Resolves after that, or after `onLost`; it may be called again. Never rejects.
    */
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, onGained, onLost } = this.#options;
+    const { clock, onStartedLeading, onStoppedLeading } = this.#options;
     while (!signal.aborted && !(await this.#attempt(signal))) {
-      await sleep(clock, this.#untilNextTry(), signal);
+      await sleep(clock, this.#msUntilNextAttempt(), signal);
     }
     if (signal.aborted) return this.#release();
-    onGained();
+    onStartedLeading();
     while (!signal.aborted && this.isLeader()) {
-      await sleep(clock, Math.min(this.#timing.retryMs, this.#untilDeadline()), signal);
+      await sleep(clock, Math.min(this.#timing.retryMs, this.#msUntilRenewDeadline()), signal);
       if (!signal.aborted && this.isLeader()) await this.#attempt(signal);
     }
     if (signal.aborted && this.isLeader()) return this.#release();
     this.#renewedAt = undefined;
-    onLost();
+    onStoppedLeading();
   }
 
   /** One try to get or to keep the lead. Ends with the signal, and at the latest when the lead does. */
@@ -82,15 +82,15 @@ export class LeaderElector {
     const stop = (): void => attempt.abort();
     signal.addEventListener('abort', stop, { once: true });
     try {
-      const limitMs = this.#renewedAt === undefined ? this.#timing.renewDeadlineMs : this.#untilDeadline();
-      const tried = this.#acquireOrRenew(attempt.signal);
-      const timeUp = sleep(this.#options.clock, limitMs, attempt.signal).then(() => {
+      const limitMs = this.#renewedAt === undefined ? this.#timing.renewDeadlineMs : this.#msUntilRenewDeadline();
+      const request = this.#acquireOrRenew(attempt.signal);
+      const timeout = sleep(this.#options.clock, limitMs, attempt.signal).then(() => {
         if (signal.aborted) return false;
         throw new ApiError('Timeout', `Lease ${this.#name}: the request timed out`);
       });
       // Whichever comes second is of no interest.
-      for (const either of [tried, timeUp]) either.catch(() => undefined);
-      return await Promise.race([tried, timeUp]);
+      for (const promise of [request, timeout]) promise.catch(() => undefined);
+      return await Promise.race([request, timeout]);
     } catch (error) {
       if (!signal.aborted) this.#options.onError(error);
       return false;
@@ -102,7 +102,7 @@ export class LeaderElector {
 
   async #acquireOrRenew(signal: AbortSignal): Promise<boolean> {
     // A leader knows the Lease: nobody else should have changed it. One request instead of two.
-    if (this.#renewedAt !== undefined && (await this.#write(this.#seen!.lease, signal))) return true;
+    if (this.#renewedAt !== undefined && (await this.#write(this.#observed!.lease, signal))) return true;
     const lease = await this.#read(signal);
     if (signal.aborted) return false;
     if (lease !== undefined) this.#observe(lease);
@@ -115,7 +115,7 @@ export class LeaderElector {
   async #write(lease: Lease | undefined, signal: AbortSignal): Promise<boolean> {
     const sentAt = this.#now();
     try {
-      const written = await this.#send(this.#claim(lease), signal);
+      const written = await this.#send(this.#buildClaimedLease(lease), signal);
       if (signal.aborted) return false;
       this.#observe(written);
       this.#renewedAt = sentAt;
@@ -126,20 +126,20 @@ export class LeaderElector {
     }
   }
 
-  #claim(lease: Lease | undefined): Lease {
+  #buildClaimedLease(lease: Lease | undefined): Lease {
     const { identity, clock } = this.#options;
     const time = microTime(clock.now());
-    const before = lease?.spec ?? {};
-    const isOurs = before.holderIdentity === identity;
+    const previousSpec = lease?.spec ?? {};
+    const isHeldBySelf = previousSpec.holderIdentity === identity;
     return {
       ...(lease ?? { apiVersion: apiVersionOf(Builtin.Lease), kind: Builtin.Lease.kind, metadata: this.#ref }),
       spec: {
-        ...before,
+        ...previousSpec,
         holderIdentity: identity,
         leaseDurationSeconds: Math.ceil(this.#timing.durationMs / 1_000),
-        acquireTime: isOurs ? (before.acquireTime ?? time) : time,
+        acquireTime: isHeldBySelf ? (previousSpec.acquireTime ?? time) : time,
         renewTime: time,
-        leaseTransitions: (before.leaseTransitions ?? 0) + (isOurs || lease === undefined ? 0 : 1),
+        leaseTransitions: (previousSpec.leaseTransitions ?? 0) + (isHeldBySelf || lease === undefined ? 0 : 1),
       },
     };
   }
@@ -179,41 +179,43 @@ export class LeaderElector {
   }
 
   #observe(lease: Lease): void {
-    const [version = '0', known = '0'] = [lease, this.#seen?.lease].map((each) => each?.metadata.resourceVersion);
-    if (isNewer(known, version)) {
-      this.#isUndone = true;
-      this.#seen = { lease, changedAt: this.#now() };
-      this.#options.onWentBack?.(
-        `Lease ${this.#name} has resourceVersion ${version}, which is older than the previously observed ${known}`,
+    const [version = '0', previousVersion = '0'] = [lease, this.#observed?.lease].map(
+      (each) => each?.metadata.resourceVersion,
+    );
+    if (isNewerResourceVersion(previousVersion, version)) {
+      this.#isRolledBack = true;
+      this.#observed = { lease, changedAt: this.#now() };
+      this.#options.onVersionRegression?.(
+        `Lease ${this.#name} has resourceVersion ${version}, which is older than the previously observed ${previousVersion}`,
         this.#ref,
       );
       return;
     }
-    if (version !== known) this.#isUndone = false;
-    const hasChanged = JSON.stringify(lease.spec) !== JSON.stringify(this.#seen?.lease.spec);
-    this.#seen = { lease, changedAt: hasChanged ? this.#now() : this.#seen!.changedAt };
+    if (version !== previousVersion) this.#isRolledBack = false;
+    const hasChanged = JSON.stringify(lease.spec) !== JSON.stringify(this.#observed?.lease.spec);
+    this.#observed = { lease, changedAt: hasChanged ? this.#now() : this.#observed!.changedAt };
   }
 
   #isHeldByAnother({ spec }: Lease): boolean {
-    const isOurs = spec.holderIdentity === this.#options.identity;
-    const isByRight = isOurs && !(this.#isUndone && this.#renewedAt === undefined);
-    return !!spec.holderIdentity && !isByRight && this.#untilExpiry() > 0;
+    const isHeldBySelf = spec.holderIdentity === this.#options.identity;
+    const isValidHolder = isHeldBySelf && !(this.#isRolledBack && this.#renewedAt === undefined);
+    return !!spec.holderIdentity && !isValidHolder && this.#msUntilExpiry() > 0;
   }
 
   /** As long as its holder has promised to be heard of. */
-  #untilExpiry(): number {
-    if (this.#seen === undefined) return 0;
-    const { lease, changedAt } = this.#seen;
+  #msUntilExpiry(): number {
+    if (this.#observed === undefined) return 0;
+    const { lease, changedAt } = this.#observed;
     return changedAt + (lease.spec.leaseDurationSeconds ?? 0) * 1_000 - this.#now();
   }
 
-  #untilNextTry(): number {
+  #msUntilNextAttempt(): number {
     const retryMs = this.#timing.retryMs * (1 + JITTER * this.#options.random.fraction());
-    const untilExpiry = this.#untilExpiry();
-    return untilExpiry > 0 ? Math.min(retryMs, untilExpiry) : retryMs;
+    const msUntilExpiry = this.#msUntilExpiry();
+    return msUntilExpiry > 0 ? Math.min(retryMs, msUntilExpiry) : retryMs;
   }
 
-  #untilDeadline(): number {
+  #msUntilRenewDeadline(): number {
     return (this.#renewedAt ?? -Infinity) + this.#timing.renewDeadlineMs - this.#now();
   }
 
@@ -235,11 +237,11 @@ export interface LeaderElectorOptions {
   /** Unique among all processes there have ever been, so that a restarted one does not take itself for its predecessor. */
   readonly identity: string;
   readonly timing?: Partial<LeaseTiming>;
-  readonly onGained: () => void;
+  readonly onStartedLeading: () => void;
   /** Not called for a clean stop. */
-  readonly onLost: () => void;
+  readonly onStoppedLeading: () => void;
   /** The Lease is older than it was. */
-  readonly onWentBack?: (why: string, ref: ObjectRef) => void;
+  readonly onVersionRegression?: (reason: string, ref: ObjectRef) => void;
   /** A try that failed; the next one follows by itself. */
   readonly onError: (error: unknown) => void;
 }

@@ -5,28 +5,28 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
-import { testCloud } from '../../test/support/cloud.ts';
+import { createTestCluster } from '../../test/support/cloud.ts';
 import { mentioning } from '../../test/support/messages.ts';
-import { startHttp } from '../sandbox/http/server.ts';
+import { startSandboxHttpServer } from '../sandbox/http/server.ts';
 
 it('an operator whose port is taken says so and ends: nobody could ask how it does', async () => {
-  const cloud = await testCloud();
-  const api = await startHttp({ world: cloud.world, port: 0 });
-  const folder = mkdtempSync(join(tmpdir(), 'operator-'));
+  const cloud = await createTestCluster();
+  const api = await startSandboxHttpServer({ world: cloud.world, port: 0 });
+  const dir = mkdtempSync(join(tmpdir(), 'operator-'));
   try {
-    const kubeconfig = join(folder, 'kubeconfig');
+    const kubeconfig = join(dir, 'kubeconfig');
     const [clusters, users] = [[{ name: 's', cluster: { server: api.url } }], [{ name: 's', user: {} }]];
     const contexts = [{ name: 's', context: { cluster: 's', user: 's' } }];
     writeFileSync(kubeconfig, JSON.stringify({ clusters, users, contexts, 'current-context': 's' }));
-    const taken = ['--http-port', new URL(api.url).port, '--operator-namespace', 'operator'];
-    const operator = spawn(process.execPath, ['src/main.ts', '--kubeconfig', kubeconfig, ...taken], {
+    const flags = ['--http-port', new URL(api.url).port, '--operator-namespace', 'operator'];
+    const operator = spawn(process.execPath, ['src/main.ts', '--kubeconfig', kubeconfig, ...flags], {
       timeout: 40_000,
       killSignal: 'SIGKILL',
     });
-    const [said, [code]] = await Promise.all([text(operator.stderr), once(operator, 'exit')]);
-    expect([code, said]).toEqual([1, mentioning('EADDRINUSE', new URL(api.url).port)]);
+    const [stderr, [code]] = await Promise.all([text(operator.stderr), once(operator, 'exit')]);
+    expect([code, stderr]).toEqual([1, mentioning('EADDRINUSE', new URL(api.url).port)]);
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(dir, { recursive: true });
     await api.close();
     cloud.world.stop();
   }

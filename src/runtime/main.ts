@@ -1,33 +1,33 @@
 import type { Express } from 'express';
 import { Builtin } from '../kube/object.ts';
-import type { Kind } from '../machines/engine/kind.ts';
-import type { Settings } from '../machines/engine/scope.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import type { OperatorConfig } from '../machines/engine/scope.ts';
 import { HttpKubeClient } from './client/client.ts';
 import { loadKubeConfig } from './client/config.ts';
-import { fenced } from './client/fence.ts';
-import { definitionsOf, tellOfDefinitions } from './definitions.ts';
-import { keepDigestKey } from './digest.ts';
+import { withWriteFence } from './client/fence.ts';
+import { findUnavailableCrds, logUnavailableCrds } from './definitions.ts';
+import { watchAndRestoreDigestKey } from './digest.ts';
 import { LeaderElector } from './lease.ts';
-import { createOperator, saidOf, type Operator, type OperatorHooks, type OperatorOptions } from './operator.ts';
+import { createOperator, errorLogFields, type Operator, type OperatorHooks, type OperatorOptions } from './operator.ts';
 import {
-  cachesAreSynced,
-  eventLoopTurns,
-  leaseIsSane,
-  nothingIsUndone,
-  watchesAreAlive,
-  watchEventLoop,
+  cacheSyncCheck,
+  eventLoopLagCheck,
+  leaseRenewalCheck,
+  etcdRestoreCheck,
+  watchActivityCheck,
+  startEventLoopMonitor,
 } from './serving/checks.ts';
-import { serveHttp, servePages } from './serving/http.ts';
-import { createLog } from './serving/log.ts';
+import { startHealthAndMetricsServer, startWebServer } from './serving/http.ts';
+import { createLogger } from './serving/log.ts';
 import { createMetrics, type Metrics } from './serving/metrics.ts';
-import { standingMetrics } from './serving/standing-metrics.ts';
+import { renderResourceMetrics } from './serving/standing-metrics.ts';
 import type { OperatorView } from './serving/view.ts';
-import { tellOfSvcNamespace } from './svc-namespace.ts';
+import { warnIfSvcNamespaceExists } from './svc-namespace.ts';
 import { systemClock, systemRandom } from './system.ts';
 
-export interface ClusterOptions {
-  readonly kinds: readonly Kind[];
-  readonly settings: Settings;
+export interface RunOperatorOptions {
+  readonly kinds: readonly KindDefinition[];
+  readonly settings: OperatorConfig;
   readonly identity: string;
   readonly kubeconfig: string | undefined;
   readonly namespace: string | undefined;
@@ -39,28 +39,28 @@ export interface ClusterOptions {
   readonly logLevel: string;
   readonly logFormat: 'text' | 'json';
   /** Told of every arrow that a resource followed; by default it is logged. */
-  readonly onPassage?: OperatorOptions['onPassage'];
-  readonly pages?: Pages;
+  readonly onTransition?: OperatorOptions['onTransition'];
+  readonly webUi?: WebUiOptions;
   /** Told where /healthz, /readyz and /metrics are. */
-  readonly onUp?: (url: string) => void;
+  readonly onListening?: (url: string) => void;
   /** Ends it as SIGTERM does. */
   readonly signal?: AbortSignal;
 }
 
 /** What people look at. */
-export interface Pages {
+export interface WebUiOptions {
   /** Adds them to a server; what it returns ends them. */
   readonly mount: (app: Express, view: OperatorView, client: HttpKubeClient) => { close: () => void };
   /** A server of their own; without it, that of /healthz. */
-  readonly at?: { readonly host: string; readonly port: number };
+  readonly address?: { readonly host: string; readonly port: number };
 }
 
 const name = 'openstack-operator';
 
 /** Runs until SIGTERM or SIGINT, or until the lead is lost; resolves to the exit code. */
-export async function runInCluster(options: ClusterOptions): Promise<number> {
+export async function runOperatorProcess(options: RunOperatorOptions): Promise<number> {
   const clock = systemClock;
-  const log = createLog({ clock, level: options.logLevel, format: options.logFormat });
+  const log = createLogger({ clock, level: options.logLevel, format: options.logFormat });
   const access = await loadKubeConfig({
     clock,
     ...(options.kubeconfig === undefined ? {} : { kubeconfig: options.kubeconfig }),
@@ -74,10 +74,10 @@ export async function runInCluster(options: ClusterOptions): Promise<number> {
     onRequest: metrics.onRequest,
   });
   const stopped = new AbortController();
-  const campaign = new AbortController();
+  const election = new AbortController();
   let exitCode = 0;
-  let gained = (): void => {};
-  const lead = new Promise<void>((resolve) => (gained = resolve));
+  let resolveLeadership = (): void => {};
+  const leadership = new Promise<void>((resolve) => (resolveLeadership = resolve));
   const elector = new LeaderElector({
     client,
     clock,
@@ -85,22 +85,23 @@ export async function runInCluster(options: ClusterOptions): Promise<number> {
     namespace: ownNamespace,
     name,
     identity: options.identity,
-    onGained: () => {
+    onStartedLeading: () => {
       log.info({ identity: options.identity }, 'Acquired the leader lease');
-      gained();
+      resolveLeadership();
     },
-    onLost: () => {
+    onStoppedLeading: () => {
       log.error('Lost the leader lease. Exiting');
       exitCode = 1;
       stopped.abort();
     },
-    onWentBack: (why, ref) => operator.rewind.notice(why, { type: Builtin.Lease, ref }),
-    onError: (error) => log.warn(saidOf(error), 'Failed to read or renew the leader lease'),
+    onVersionRegression: (reason, ref) =>
+      operator.restoreDetector.reportRegression(reason, { type: Builtin.Lease, ref }),
+    onError: (error) => log.warn(errorLogFields(error), 'Failed to read or renew the leader lease'),
   });
   const isLeader = (): boolean => !options.leaderElect || elector.isLeader();
   const operator: Operator = await createOperator({
     client,
-    fenced: fenced(client, isLeader),
+    fencedClient: withWriteFence(client, isLeader),
     clock,
     random: systemRandom,
     kinds: options.kinds,
@@ -109,76 +110,80 @@ export async function runInCluster(options: ClusterOptions): Promise<number> {
     ownNamespace,
     ...(options.namespace === undefined ? {} : { namespace: options.namespace }),
     workers: options.workers,
-    roundMs: 600_000,
+    resyncPeriodMs: 600_000,
     log,
-    hooks: hooksFor(metrics),
-    ...(options.onPassage === undefined ? {} : { onPassage: options.onPassage }),
+    hooks: createMetricsHooks(metrics),
+    ...(options.onTransition === undefined ? {} : { onTransition: options.onTransition }),
   });
-  void keepDigestKey({
+  void watchAndRestoreDigestKey({
     client,
     clock,
     random: systemRandom,
     namespace: ownNamespace,
     signal: stopped.signal,
-    tell: (message) => log.warn(message),
+    onWarning: (message) => log.warn(message),
     onError: (error) =>
       log.warn(
-        saidOf(error),
+        errorLogFields(error),
         'Failed to watch or restore the Secret that holds the digest key, which the operator uses to sign its objects',
       ),
   });
   metrics.watchQueue('operator', operator.queue);
   operator.caches.reflectors.forEach((reflector) => metrics.watchReflector(reflector));
   metrics.watchLeader(name, isLeader);
-  const loop = watchEventLoop(clock);
-  metrics.watchEventLoop(() => loop.lagMs());
+  const eventLoopMonitor = startEventLoopMonitor(clock);
+  metrics.watchEventLoop(() => eventLoopMonitor.lagMs());
   const reflectors = () => operator.caches.reflectors;
-  let shown: { close: () => void } | undefined;
+  let mountedUi: { close: () => void } | undefined;
   const mount = (app: Express): void => {
-    shown = options.pages?.mount(app, operator.view, client);
+    mountedUi = options.webUi?.mount(app, operator.view, client);
   };
-  const at = options.pages?.at;
-  const giveUp = async (error: unknown): Promise<never> => {
+  const webAddress = options.webUi?.address;
+  const shutDownAndRethrow = async (error: unknown): Promise<never> => {
     // Whatever goes on would keep a process alive that nobody can ask how it does.
     stopped.abort();
     operator.kill();
-    loop.stop();
+    eventLoopMonitor.stop();
     await client.close();
     throw error;
   };
-  const http = await serveHttp({
+  const http = await startHealthAndMetricsServer({
     clock,
     host: options.httpHost,
     port: options.httpPort,
     metrics: {
       contentType: metrics.registry.contentType,
       metrics: () => {
-        countNow(metrics, options, operator);
-        const standing = standingMetrics(options.kinds, (kind) => operator.caches.all(kind.type), clock.now());
-        return metrics.registry.metrics().then((text) => text + standing);
+        updateWorkerMetrics(metrics, options, operator);
+        const resourceMetricsText = renderResourceMetrics(
+          options.kinds,
+          (kind) => operator.caches.all(kind.type),
+          clock.now(),
+        );
+        return metrics.registry.metrics().then((text) => text + resourceMetricsText);
       },
     },
     health: {
-      loop: eventLoopTurns(loop),
-      watches: watchesAreAlive(reflectors),
-      lease: leaseIsSane(elector),
-      'etcd-restore': nothingIsUndone(operator),
+      loop: eventLoopLagCheck(eventLoopMonitor),
+      watches: watchActivityCheck(reflectors),
+      lease: leaseRenewalCheck(elector),
+      'etcd-restore': etcdRestoreCheck(operator),
     },
-    readiness: { caches: cachesAreSynced(reflectors) },
-    ...(at === undefined ? { mount } : {}),
-  }).catch(giveUp);
-  const pages =
-    at === undefined
+    readiness: { caches: cacheSyncCheck(reflectors) },
+    ...(webAddress === undefined ? { mount } : {}),
+  }).catch(shutDownAndRethrow);
+  const webServer =
+    webAddress === undefined
       ? undefined
-      : await servePages({ clock, ...at, mount }).catch(async (error) => {
+      : await startWebServer({ clock, ...webAddress, mount }).catch(async (error) => {
           await http.close(0);
-          return giveUp(error);
+          return shutDownAndRethrow(error);
         });
   log.info(
-    { server: access.server, http: http.url, web: pages?.url, namespace: options.namespace ?? 'all' },
+    { server: access.server, http: http.url, web: webServer?.url, namespace: options.namespace ?? 'all' },
     'Started the operator',
   );
-  options.onUp?.(http.url);
+  options.onListening?.(http.url);
   options.signal?.addEventListener('abort', () => stopped.abort(), { once: true });
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     process.once(signal, () => {
@@ -186,23 +191,23 @@ export async function runInCluster(options: ClusterOptions): Promise<number> {
       stopped.abort();
     });
   }
-  const campaigning = options.leaderElect ? elector.run(campaign.signal) : Promise.resolve();
-  if (!options.leaderElect) gained();
-  void lead
-    .then(() => definitionsOf(client, options.kinds))
-    .then((definitions) => {
-      tellOfDefinitions(log, definitions);
-      return operator.lead();
+  const electionDone = options.leaderElect ? elector.run(election.signal) : Promise.resolve();
+  if (!options.leaderElect) resolveLeadership();
+  void leadership
+    .then(() => findUnavailableCrds(client, options.kinds))
+    .then((unavailableCrds) => {
+      logUnavailableCrds(log, unavailableCrds);
+      return operator.runAsLeader();
     });
-  void lead.then(() => tellOfSvcNamespace(client, log));
+  void leadership.then(() => warnIfSvcNamespaceExists(client, log));
   await new Promise<void>((resolve) => stopped.signal.addEventListener('abort', () => resolve(), { once: true }));
   // The Lease is given back last: until the last reconcile has ended, nobody else may begin.
   await (exitCode === 0 ? operator.stop() : operator.kill());
-  campaign.abort();
-  await campaigning;
-  loop.stop();
-  shown?.close();
-  await pages?.close();
+  election.abort();
+  await electionDone;
+  eventLoopMonitor.stop();
+  mountedUi?.close();
+  await webServer?.close();
   await http.close();
   await client.close();
   log.info('Stopped the operator');
@@ -210,19 +215,19 @@ export async function runInCluster(options: ClusterOptions): Promise<number> {
 }
 
 /** What is counted only when somebody asks. */
-function countNow(metrics: Metrics, { kinds, workers }: ClusterOptions, { queue }: Operator): void {
-  const busy = [...queue.processing.keys()];
+function updateWorkerMetrics(metrics: Metrics, { kinds, workers }: RunOperatorOptions, { queue }: Operator): void {
+  const processingKeys = [...queue.processing.keys()];
   for (const kind of kinds) {
     const controller = kind.declaration.kind;
     metrics.maxConcurrentReconciles.set({ controller }, workers);
-    metrics.activeWorkers.set({ controller }, busy.filter((key) => key.startsWith(`${controller}/`)).length);
+    metrics.activeWorkers.set({ controller }, processingKeys.filter((key) => key.startsWith(`${controller}/`)).length);
   }
 }
 
-function hooksFor(metrics: Metrics): OperatorHooks {
+function createMetricsHooks(metrics: Metrics): OperatorHooks {
   return {
     queue: metrics.queueHooks('operator'),
-    outcome: (controller, outcome, ms) => {
+    onReconcile: (controller, outcome, ms) => {
       const result = outcome.result === 'failed' ? 'error' : outcome.result === 'again' ? 'requeue' : 'success';
       metrics.reconciles.inc({ controller, result });
       metrics.reconcileTime.observe({ controller }, ms / 1000);
@@ -230,7 +235,7 @@ function hooksFor(metrics: Metrics): OperatorHooks {
       metrics.reconcileErrors.inc({ controller });
       if (outcome.terminal) metrics.terminalReconcileErrors.inc({ controller });
     },
-    wentBack: () => metrics.wentBack.inc(),
-    passage: (kind, from, to) => metrics.transitions.inc({ kind, from, to }),
+    onEtcdRestore: () => metrics.etcdRestores.inc(),
+    onTransition: (kind, from, to) => metrics.transitions.inc({ kind, from, to }),
   };
 }

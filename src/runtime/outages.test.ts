@@ -1,94 +1,94 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { conditionOf, isReady, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { conditionOf, isReady, createTestCluster, type TestCluster } from '../../test/support/cloud.ts';
 import { Builtin, type KubeObject, refOf } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
 import type { Outage } from '../machines/engine/status/outages.ts';
-import type { Passage } from '../machines/engine/status/stored.ts';
+import type { TransitionRecord } from '../machines/engine/status/stored.ts';
 import { kinds } from '../machines/index.ts';
-import type { Behaviour } from '../sandbox/nodes/behaviour.ts';
+import type { PodBehavior } from '../sandbox/nodes/behaviour.ts';
 
-let cloud: TestCloud;
+let cloud: TestCluster;
 afterEach(() => cloud.world.stop());
 
-const passed: string[] = [];
-const onPassage = (_: KubeObject, { from, to }: Passage): void => void passed.push(`${from} → ${to}`);
+const transitions: string[] = [];
+const onTransition = (_: KubeObject, { from, to }: TransitionRecord): void => void transitions.push(`${from} → ${to}`);
 const memcached = () => cloud.cr('Memcached', 'memcached');
 const status = () => (memcached()?.['status'] ?? {}) as { state?: string; outages?: readonly Outage[] };
-const misbehave = (behaviour: Behaviour) =>
-  cloud.world.behave((pod) => pod.metadata.labels?.['app.kubernetes.io/name'] === 'memcached', behaviour);
+const injectPodFault = (behaviour: PodBehavior) =>
+  cloud.world.overridePodBehavior((pod) => pod.metadata.labels?.['app.kubernetes.io/name'] === 'memcached', behaviour);
 
-async function up() {
-  cloud = await testCloud({ kinds: kinds.filter(({ declaration }) => declaration.kind === 'Memcached') });
-  const operator = await cloud.start({ onPassage });
+async function startReadyMemcached() {
+  cloud = await createTestCluster({ kinds: kinds.filter(({ declaration }) => declaration.kind === 'Memcached') });
+  const operator = await cloud.start({ onTransition });
   await cloud.apply('Memcached', 'memcached');
-  expect(await cloud.clock.until(() => isReady(memcached()))).toBe(true);
+  expect(await cloud.clock.advanceUntil(() => isReady(memcached()))).toBe(true);
   await cloud.clock.advance(60_000);
-  passed.length = 0;
+  transitions.length = 0;
   return operator;
 }
 
 describe('a resource that was Ready', () => {
   it('is Degraded as long as it does not answer, and tells when that was', async () => {
-    await up();
-    const end = misbehave({ neverReady: true });
+    await startReadyMemcached();
+    const clearFault = injectPodFault({ neverReady: true });
     await cloud.clock.advance(5_000);
     expect([status().state, conditionOf(memcached(), 'Available')?.status]).toEqual(['Degraded', 'False']);
-    expect([status().outages, passed]).toEqual([undefined, []]);
+    expect([status().outages, transitions]).toEqual([undefined, []]);
     await cloud.clock.advance(115_000);
-    expect(passed).toEqual(['Ready → Degraded']);
-    end();
-    expect(await cloud.clock.until(() => isReady(memcached()))).toBe(true);
+    expect(transitions).toEqual(['Ready → Degraded']);
+    clearFault();
+    expect(await cloud.clock.advanceUntil(() => isReady(memcached()))).toBe(true);
     expect(status()).toMatchObject({ state: 'Ready', outages: [{ kind: 'Pod', reason: 'Degraded' }] });
     const [{ startTime = '', endTime = '' } = {}] = status().outages ?? [];
     expect((Date.parse(endTime) - Date.parse(startTime)) / 1000).toBe(120);
-    expect(passed).toEqual(['Ready → Degraded', 'Degraded → Ready']);
+    expect(transitions).toEqual(['Ready → Degraded', 'Degraded → Ready']);
     const events = (await cloud.admin.list(Builtin.Event, { namespace: 'default' })).items;
-    const told = events.filter(({ note }) => String(note).includes('Degraded'));
-    expect(told.map(({ type }) => type)).toEqual(['Warning', 'Normal']);
+    const degradedEvents = events.filter(({ note }) => String(note).includes('Degraded'));
+    expect(degradedEvents.map(({ type }) => type)).toEqual(['Warning', 'Normal']);
   });
 
   it('leaves no trace of a few seconds', async () => {
-    await up();
-    const end = misbehave({ neverReady: true });
+    await startReadyMemcached();
+    const clearFault = injectPodFault({ neverReady: true });
     await cloud.clock.advance(5_000);
-    end();
-    expect(await cloud.clock.until(() => isReady(memcached()))).toBe(true);
+    clearFault();
+    expect(await cloud.clock.advanceUntil(() => isReady(memcached()))).toBe(true);
     await cloud.clock.advance(60_000);
-    expect([status().outages, passed]).toEqual([undefined, []]);
+    expect([status().outages, transitions]).toEqual([undefined, []]);
   });
 
   it('tells of an outage that came and went while no operator looked', async () => {
-    const operator = await up();
+    const operator = await startReadyMemcached();
     operator.kill();
-    const end = misbehave({ exitCode: 1, runMs: 1 });
+    const clearFault = injectPodFault({ exitCode: 1, runMs: 1 });
     await cloud.clock.advance(300_000);
-    end();
+    clearFault();
     await cloud.clock.advance(600_000);
-    await cloud.start({ onPassage });
-    expect(await cloud.clock.until(() => status().outages !== undefined)).toBe(true);
+    await cloud.start({ onTransition });
+    expect(await cloud.clock.advanceUntil(() => status().outages !== undefined)).toBe(true);
     expect(status().outages).toMatchObject([{ reason: 'Unobserved', kind: 'Deployment', name: 'memcached' }]);
     expect(isReady(memcached())).toBe(true);
   });
 });
 
 it('has a Deployment that is refused its Pod ask again each minute, and no longer than that', async () => {
-  await up();
-  cloud.world.faults.begin('quota-exceeded');
+  await startReadyMemcached();
+  cloud.world.faults.inject('quota-exceeded');
   const [pod] = (await cloud.admin.list(Builtin.Pod, { namespace: 'default' })).items;
   await cloud.admin.delete(Builtin.Pod, refOf(pod!));
-  const writes = new Set<string | undefined>();
-  const note = (): void => {
+  const annotationValues = new Set<string | undefined>();
+  const recordAnnotation = (): void => {
     const live = cloud.get(Builtin.Deployment, 'memcached');
-    writes.add(live?.metadata.annotations?.[Annotation.askedAgain]);
+    annotationValues.add(live?.metadata.annotations?.[Annotation.askedAgain]);
   };
   for (let minute = 0; minute < 10; minute += 1) {
     await cloud.clock.advance(60_000);
-    note();
+    recordAnnotation();
   }
-  expect(writes.size).toBeGreaterThan(5);
+  expect(annotationValues.size).toBeGreaterThan(5);
   expect(conditionOf(memcached(), 'Ready')?.message).toContain('exceeded quota');
-  cloud.world.faults.end('quota-exceeded');
-  expect(await cloud.clock.until(() => isReady(memcached()), 90_000)).toBe(true);
+  cloud.world.faults.clear('quota-exceeded');
+  expect(await cloud.clock.advanceUntil(() => isReady(memcached()), 90_000)).toBe(true);
   await cloud.clock.advance(60_000);
   const version = cloud.get(Builtin.Deployment, 'memcached')?.metadata.resourceVersion;
   await cloud.clock.advance(1_800_000);
@@ -96,7 +96,7 @@ it('has a Deployment that is refused its Pod ask again each minute, and no longe
 });
 
 it('says of a Deployment that somebody has deleted that it was gone', async () => {
-  await up();
+  await startReadyMemcached();
   await cloud.admin.delete(Builtin.Deployment, { namespace: 'default', name: 'memcached' });
   await cloud.clock.advance(60_000);
   expect(isReady(memcached())).toBe(true);

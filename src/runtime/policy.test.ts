@@ -1,15 +1,15 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { mentions } from '../../test/support/messages.ts';
-import { at } from '../../test/scenarios/bench.ts';
-import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { valueAtPath } from '../../test/scenarios/bench.ts';
+import { conditionOf, isReady, namespace, createTestCluster, type TestCluster } from '../../test/support/cloud.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
-import { defaultSettings } from '../machines/engine/settings.ts';
+import { defaultOperatorConfig } from '../machines/engine/settings.ts';
 
 /** What an admission policy makes of each object that is written. */
 type Policy = (object: KubeObject) => KubeObject;
 
-let cloud: TestCloud;
+let cloud: TestCluster;
 let operator: { kill(): void } | undefined;
 let policy: Policy | undefined;
 let writes = 0;
@@ -26,19 +26,19 @@ const client = (): KubeClient =>
   });
 
 /** A policy on the text of Deployments. */
-const replacing =
+const replaceInDeployments =
   (from: string | RegExp, to: string): Policy =>
   (object) =>
     object.kind === 'Deployment' ? (JSON.parse(JSON.stringify(object).replaceAll(from, to)) as KubeObject) : object;
 
 const condition = (type: string) => conditionOf(cloud.cr('Memcached', 'memcached'), type);
-const isUp = (): boolean => isReady(cloud.cr('Memcached', 'memcached'));
+const isMemcachedReady = (): boolean => isReady(cloud.cr('Memcached', 'memcached'));
 const start = async (settings = {}): Promise<void> => {
-  operator = await cloud.start({ client: client(), settings: { ...defaultSettings, ...settings } });
+  operator = await cloud.start({ client: client(), settings: { ...defaultOperatorConfig, ...settings } });
 };
 
 beforeEach(async () => {
-  cloud = await testCloud();
+  cloud = await createTestCluster();
   writes = 0;
   policy = undefined;
 });
@@ -48,13 +48,13 @@ afterEach(() => {
 });
 
 describe('an admission policy', () => {
-  const toMirror = replacing('quay.io/openstack.kolla', 'mirror.example/kolla');
+  const toMirror = replaceInDeployments('quay.io/openstack.kolla', 'mirror.example/kolla');
 
   it('that takes images from a mirror is told with both images and what to set, and not fought', async () => {
     policy = toMirror;
     await start();
     await cloud.apply('Memcached', 'memcached');
-    expect(await cloud.clock.until(() => condition('Stalled')?.status === 'True', 30_000)).toBe(true);
+    expect(await cloud.clock.advanceUntil(() => condition('Stalled')?.status === 'True', 30_000)).toBe(true);
     expect(condition('Stalled')?.reason).toBe('Overridden');
     expect(condition('Stalled')?.message).toMatch(
       mentions('containers[memcached].image', 'mirror.example/kolla/', 'quay.io/openstack.kolla/'),
@@ -72,37 +72,40 @@ describe('an admission policy', () => {
     await start();
     await cloud.apply('Memcached', 'memcached');
     await cloud.clock.advance(60_000);
-    expect(isUp()).toBe(false);
+    expect(isMemcachedReady()).toBe(false);
     if (isMirrored) {
       operator?.kill();
       await start({ imagePrefix: 'mirror.example/kolla' });
     } else policy = undefined;
-    expect(await cloud.clock.until(isUp, 600_000)).toBe(true);
+    expect(await cloud.clock.advanceUntil(isMemcachedReady, 600_000)).toBe(true);
     expect(condition('Stalled')?.status).toBe('False');
   });
 
   it.each([
-    { does: 'writes the digest beside each tag', is: replacing(/(:2025\.1[^"]*)"/g, `$1@sha256:${'0'.repeat(64)}"`) },
+    {
+      does: 'writes the digest beside each tag',
+      is: replaceInDeployments(/(:2025\.1[^"]*)"/g, `$1@sha256:${'0'.repeat(64)}"`),
+    },
     {
       does: 'appends a toleration',
-      is: replacing('"tolerations":[', '"tolerations":[{"key":"b","operator":"Exists"},'),
+      is: replaceInDeployments('"tolerations":[', '"tolerations":[{"key":"b","operator":"Exists"},'),
     },
   ])('that $does changes nothing that counts: all is Ready, by one write', async ({ is }) => {
     policy = is;
     await start();
     await cloud.apply('Memcached', 'memcached', { tolerations: [{ key: 'a', operator: 'Exists' }] });
-    expect(await cloud.clock.until(isUp, 60_000)).toBe(true);
+    expect(await cloud.clock.advanceUntil(isMemcachedReady, 60_000)).toBe(true);
     await cloud.clock.advance(600_000);
-    expect([isUp(), writes]).toEqual([true, 1]);
+    expect([isMemcachedReady(), writes]).toEqual([true, 1]);
   });
 });
 
 it('a field that a person changes once is put back at once', async () => {
   await start();
   await cloud.apply('Memcached', 'memcached');
-  expect(await cloud.clock.until(isUp, 60_000)).toBe(true);
-  const replicas = () => at(cloud.get(Builtin.Deployment, 'memcached'), 'spec.replicas');
+  expect(await cloud.clock.advanceUntil(isMemcachedReady, 60_000)).toBe(true);
+  const replicas = () => valueAtPath(cloud.get(Builtin.Deployment, 'memcached'), 'spec.replicas');
   await cloud.admin.mergePatch(Builtin.Deployment, { namespace, name: 'memcached' }, { spec: { replicas: 3 } });
   expect(replicas()).toBe(3);
-  expect(await cloud.clock.until(() => replicas() === 1, 1000)).toBe(true);
+  expect(await cloud.clock.advanceUntil(() => replicas() === 1, 1000)).toBe(true);
 });

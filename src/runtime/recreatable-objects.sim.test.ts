@@ -1,11 +1,17 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { at } from '../../test/scenarios/bench.ts';
-import { isReady, namespace, readyCloud, withOther, type TestCloud } from '../../test/support/cloud.ts';
+import { valueAtPath } from '../../test/scenarios/bench.ts';
+import {
+  isReady,
+  namespace,
+  createReadyCluster,
+  withClientOverrides,
+  type TestCluster,
+} from '../../test/support/cloud.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { Builtin, refOf, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../machines/engine/annotations.ts';
-import { controllerOf } from '../machines/engine/ownership.ts';
-import { GROUP } from '../machines/engine/resource.ts';
+import { getControllerRef } from '../machines/engine/ownership.ts';
+import { API_GROUP } from '../machines/engine/resource.ts';
 import { kinds } from '../machines/index.ts';
 
 const minimal = { ovnNetwork: {}, nova: { virtType: 'fake' } };
@@ -31,27 +37,27 @@ const profiles = [
 ];
 const nodes = [1, 2, 3].map((index) => ({ name: `node-${index}` }));
 
-let cloud: TestCloud;
+let cloud: TestCluster;
 let operator: { kill(): void } | undefined;
 afterEach(() => {
   operator?.kill();
   cloud.world.stop();
 });
 
-interface Child {
+interface TypedObject {
   readonly type: ResourceType;
   readonly object: KubeObject;
 }
 
 const nameOf = ({ kind, metadata }: KubeObject): string => `${kind}/${metadata.name}`;
-const list = (types: readonly ResourceType[]): Child[] =>
+const list = (types: readonly ResourceType[]): TypedObject[] =>
   types.flatMap((type) => cloud.world.api.store.list(type, namespace).map((object) => ({ type, object })));
-const resources = (): Child[] => list(kinds.map(({ type }) => type));
+const resources = (): TypedObject[] => list(kinds.map(({ type }) => type));
 
 /** Returns the built-in objects that hold no data. The operator does not recreate a finished Job. */
-function recreatable(): Child[] {
+function recreatable(): TypedObject[] {
   const types = Object.values<ResourceType>(Builtin).filter((type) => type.namespaced && type !== Builtin.Job);
-  return list(types).filter(({ object }) => controllerOf(object)?.apiVersion.startsWith(`${GROUP}/`));
+  return list(types).filter(({ object }) => getControllerRef(object)?.apiVersion.startsWith(`${API_GROUP}/`));
 }
 
 /** The digests of the desired object and, for a Secret, of its data. */
@@ -69,7 +75,7 @@ async function startOperator(): Promise<void> {
     if (fingerprints.get(nameOf(object)) !== fingerprintOf(object)) changes.add(nameOf(object));
     return client.apply(type, object, options);
   };
-  operator = await cloud.start({ client: withOther(client, { apply }) });
+  operator = await cloud.start({ client: withClientOverrides(client, { apply }) });
 }
 
 /** Damages the cloud, waits until the operator has repaired it, and returns the changes. */
@@ -80,33 +86,33 @@ async function changesAfter(damage: () => Promise<unknown>): Promise<string[]> {
   await damage();
   // The statuses do not show the damage until the operator has observed it.
   await cloud.clock.advance(5000);
-  const isManaged = ({ type, object }: Child): boolean =>
+  const isManaged = ({ type, object }: TypedObject): boolean =>
     cloud.get(type, object.metadata.name)?.metadata.labels?.[Label.managedBy] === MANAGED_BY;
-  const isRepaired = await cloud.clock.until(
+  const isRepaired = await cloud.clock.advanceUntil(
     () => resources().every(({ object }) => isReady(object)) && children.every(isManaged),
   );
   expect(
     isRepaired,
     resources()
-      .flatMap(({ object }) => at(object, 'status.waitingFor') ?? [])
+      .flatMap(({ object }) => valueAtPath(object, 'status.waitingFor') ?? [])
       .join('; '),
   ).toBe(true);
   return [...changes];
 }
 
-const remove = ({ type, object }: Child) => cloud.admin.delete(type, refOf(object));
-const relabel = ({ type, object }: Child) =>
+const remove = ({ type, object }: TypedObject) => cloud.admin.delete(type, refOf(object));
+const relabel = ({ type, object }: TypedObject) =>
   cloud.admin.mergePatch(type, refOf(object), { metadata: { labels: { [Label.managedBy]: 'other' } } });
-const wipeStatus = ({ type, object }: Child) =>
+const wipeStatus = ({ type, object }: TypedObject) =>
   cloud.admin.mergePatch(type, refOf(object), { status: null }, { subresource: 'status' });
-const secrets = (): Child[] => recreatable().filter(({ type }) => type === Builtin.Secret);
+const secrets = (): TypedObject[] => recreatable().filter(({ type }) => type === Builtin.Secret);
 
 /** OVN clients connect by IP address, so they must change when one of these Services gets a new address. */
-const isOvnAddress = ({ object }: Child): boolean => /^Service\/c-ovn-[ns]b-db-\d$/.test(nameOf(object));
+const isOvnAddress = ({ object }: TypedObject): boolean => /^Service\/c-ovn-[ns]b-db-\d$/.test(nameOf(object));
 
 describe.each(profiles)('a control plane with $profile', ({ spec }) => {
   beforeEach(async () => {
-    cloud = await readyCloud([['OpenStackControlPlane', 'c', spec]], { nodes });
+    cloud = await createReadyCluster([['OpenStackControlPlane', 'c', spec]], { nodes });
     // Completes the work that does not block readiness.
     await changesAfter(startOperator);
   });

@@ -4,13 +4,13 @@ import {
   isReady,
   keystoneStack,
   namespace,
-  readyCloud,
-  type TestCloud,
+  createReadyCluster,
+  type TestCluster,
 } from '../../test/support/cloud.ts';
 import { mentioning } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
-import { controllerOf } from '../machines/engine/ownership.ts';
-import { releaseSaid } from '../machines/parts/data/releases.ts';
+import { getControllerRef } from '../machines/engine/ownership.ts';
+import { specRelease } from '../machines/parts/data/releases.ts';
 
 const controlPlane = 'OpenStackControlPlane';
 const basic = { ovnNetwork: {}, nova: { virtType: 'fake' }, deletionPolicy: 'Delete' };
@@ -28,24 +28,26 @@ const children = [
 ];
 const nameOf = (kind: string): string => (kind === 'OVNNetwork' ? 'c-ovn' : `c-${kind.toLowerCase()}`);
 
-const list = (cloud: TestCloud, ...types: ResourceType[]): KubeObject[] =>
+const list = (cloud: TestCluster, ...types: ResourceType[]): KubeObject[] =>
   types.flatMap((type) => cloud.world.api.store.list(type, namespace));
-const workloads = (cloud: TestCloud) => list(cloud, Builtin.Deployment, Builtin.StatefulSet, Builtin.Service);
+const workloads = (cloud: TestCluster) => list(cloud, Builtin.Deployment, Builtin.StatefulSet, Builtin.Service);
 
 /** The UIDs of all PVCs and generated Secrets, and the contents of those Secrets. */
-const dataOf = (cloud: TestCloud) =>
+const dataOf = (cloud: TestCluster) =>
   list(cloud, Builtin.Secret, Builtin.PersistentVolumeClaim)
     .filter(({ metadata }) => metadata.ownerReferences === undefined)
     .map(({ metadata: { name, uid }, data }) => ({ name, uid, data }));
 
-async function until(cloud: TestCloud, condition: () => boolean): Promise<void> {
-  const isMet = await cloud.clock.until(condition, 3_600_000);
+async function waitFor(cloud: TestCluster, condition: () => boolean): Promise<void> {
+  const isMet = await cloud.clock.advanceUntil(condition, 3_600_000);
   expect(isMet, conditionOf(cloud.cr(controlPlane, 'c'), 'Ready')?.message).toBe(true);
 }
 
 /** Starts an operator on a Ready control plane, and records the Jobs and Pods that are created from then on. */
 async function start(spec: object) {
-  const cloud = await readyCloud([[controlPlane, 'c', spec]], { nodes: ['a', 'b', 'c'].map((name) => ({ name })) });
+  const cloud = await createReadyCluster([[controlPlane, 'c', spec]], {
+    nodes: ['a', 'b', 'c'].map((name) => ({ name })),
+  });
   await cloud.start();
   const created = { Job: [] as string[], Pod: [] as string[] };
   cloud.world.api.store.subscribe(undefined, ({ type, object: { kind, metadata } }) => {
@@ -55,18 +57,18 @@ async function start(spec: object) {
 }
 
 async function deleteAndAwait(
-  cloud: TestCloud,
+  cloud: TestCluster,
   kind: string,
   propagationPolicy: 'Background' | 'Foreground' | 'Orphan',
 ) {
   const name = nameOf(kind);
   const uid = cloud.cr(kind, name)?.metadata.uid;
   await cloud.admin.delete(cloud.typeOf(kind), { namespace, name }, { propagationPolicy });
-  await until(cloud, () => cloud.cr(kind, name)?.metadata.uid !== uid && isReady(cloud.cr(kind, name)));
-  await until(cloud, () => isReady(cloud.cr(controlPlane, 'c')));
+  await waitFor(cloud, () => cloud.cr(kind, name)?.metadata.uid !== uid && isReady(cloud.cr(kind, name)));
+  await waitFor(cloud, () => isReady(cloud.cr(controlPlane, 'c')));
 }
 
-function setPaused(cloud: TestCloud, isPaused: boolean) {
+function setPaused(cloud: TestCluster, isPaused: boolean) {
   const annotations = { 'openstack.k8s.io/paused': String(isPaused) };
   return cloud.admin.mergePatch(cloud.typeOf(controlPlane), { namespace, name: 'c' }, { metadata: { annotations } });
 }
@@ -82,7 +84,7 @@ describe('a deleted child of a control plane with deletionPolicy Delete', () => 
     await deleteAndAwait(cloud, kind, propagation);
     expect(dataOf(cloud)).toEqual(data);
     expect(created).toEqual({ Job: [], Pod: [] });
-    for (const object of workloads(cloud)) expect(object.metadata.ownerReferences).toEqual([controllerOf(object)]);
+    for (const object of workloads(cloud)) expect(object.metadata.ownerReferences).toEqual([getControllerRef(object)]);
   });
 
   it.each(children)('%s is recreated with its data after a foreground deletion', async (kind) => {
@@ -99,18 +101,18 @@ describe('a deleted child of a control plane with deletionPolicy Delete', () => 
       const { cloud, created } = await start(secure);
       await setPaused(cloud, true);
       await cloud.admin.delete(cloud.typeOf(kind), { namespace, name: nameOf(kind) });
-      await until(cloud, () => cloud.cr(kind, nameOf(kind)) === undefined && !isReady(cloud.cr('Nova', 'c-nova')));
+      await waitFor(cloud, () => cloud.cr(kind, nameOf(kind)) === undefined && !isReady(cloud.cr('Nova', 'c-nova')));
       await setPaused(cloud, false);
-      await until(cloud, () => children.every((child) => isReady(cloud.cr(child, nameOf(child)))));
+      await waitFor(cloud, () => children.every((child) => isReady(cloud.cr(child, nameOf(child)))));
       expect(created).toEqual({ Job: [], Pod: [] });
     },
   );
 
   it('is not upgraded by being recreated', async () => {
     const { cloud } = await start({ ...basic, release: '2025.1' });
-    const releaseOf = (kind: string) => releaseSaid(cloud.cr(kind, nameOf(kind)));
+    const releaseOf = (kind: string) => specRelease(cloud.cr(kind, nameOf(kind)));
     await cloud.apply(controlPlane, 'c', { ...basic, release: '2026.1' });
-    await until(cloud, () => releaseOf('Nova') === '2026.1' && isReady(cloud.cr(controlPlane, 'c')));
+    await waitFor(cloud, () => releaseOf('Nova') === '2026.1' && isReady(cloud.cr(controlPlane, 'c')));
     await cloud.apply(controlPlane, 'c', basic);
     for (const kind of ['RabbitMQ', 'Keystone']) await deleteAndAwait(cloud, kind, 'Background');
     expect(['RabbitMQ', 'Keystone'].map(releaseOf)).toEqual(['2025.1', '2026.1']);
@@ -120,22 +122,25 @@ describe('a deleted child of a control plane with deletionPolicy Delete', () => 
     const { cloud } = await start(basic);
     await setPaused(cloud, true);
     await cloud.admin.delete(cloud.typeOf('Placement'), { namespace, name: 'c-placement' });
-    await until(cloud, () => cloud.cr('Placement', 'c-placement') === undefined);
+    await waitFor(cloud, () => cloud.cr('Placement', 'c-placement') === undefined);
     expect(cloud.get(Builtin.Deployment, 'c-placement-api')).toBeDefined();
     await cloud.admin.delete(cloud.typeOf(controlPlane), { namespace, name: 'c' });
-    await until(cloud, () => workloads(cloud).every(({ metadata }) => !metadata.name.startsWith('c-')));
+    await waitFor(cloud, () => workloads(cloud).every(({ metadata }) => !metadata.name.startsWith('c-')));
   });
 });
 
 describe('a deletion that a referrer blocks', () => {
   it('is Stalled, and the remedy in the message keeps the data', async () => {
-    const cloud = await readyCloud([['MariaDB', 'mariadb', { deletionPolicy: 'Delete' }], ...keystoneStack.slice(1)]);
+    const cloud = await createReadyCluster([
+      ['MariaDB', 'mariadb', { deletionPolicy: 'Delete' }],
+      ...keystoneStack.slice(1),
+    ]);
     await cloud.start();
     const [type, ref] = [cloud.typeOf('MariaDB'), { namespace, name: 'mariadb' }];
     const mariadb = () => cloud.cr('MariaDB', 'mariadb');
     const data = dataOf(cloud);
     await cloud.admin.delete(type, ref);
-    await until(cloud, () => conditionOf(mariadb(), 'Ready')?.reason === 'StillReferenced');
+    await waitFor(cloud, () => conditionOf(mariadb(), 'Ready')?.reason === 'StillReferenced');
     expect(conditionOf(mariadb(), 'Stalled')).toMatchObject({
       status: 'True',
       reason: 'StillReferenced',
@@ -144,9 +149,9 @@ describe('a deletion that a referrer blocks', () => {
     expect(mariadb()?.['status']).toMatchObject({ cause: { kind: 'Keystone', needs: 'UserAction' } });
 
     await cloud.admin.delete(type, ref, { propagationPolicy: 'Orphan' });
-    await until(cloud, () => mariadb() === undefined);
+    await waitFor(cloud, () => mariadb() === undefined);
     await cloud.apply('MariaDB', 'mariadb');
-    await until(cloud, () => isReady(mariadb()) && isReady(cloud.cr('Keystone', 'keystone')));
+    await waitFor(cloud, () => isReady(mariadb()) && isReady(cloud.cr('Keystone', 'keystone')));
     expect(dataOf(cloud)).toEqual(data);
   });
 
@@ -156,9 +161,9 @@ describe('a deletion that a referrer blocks', () => {
     const refs = { mariadbRef: 'c-mariadb', memcachedRef: 'c-memcached' };
     await cloud.apply('Keystone', 'second', refs, { finalizers: ['example.com/hold'] });
     await cloud.admin.delete(cloud.typeOf(controlPlane), { namespace, name: 'c' });
-    await until(cloud, () => stalled()?.status === 'True');
+    await waitFor(cloud, () => stalled()?.status === 'True');
     expect(stalled()?.message).toEqual(mentioning('Keystone/second'));
     await cloud.admin.delete(cloud.typeOf('Keystone'), { namespace, name: 'second' });
-    await until(cloud, () => stalled()?.status === 'False');
+    await waitFor(cloud, () => stalled()?.status === 'False');
   });
 });

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { at } from '../../test/scenarios/bench.ts';
-import { conditionOf, namespace, readyCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { valueAtPath } from '../../test/scenarios/bench.ts';
+import { conditionOf, namespace, createReadyCluster, type TestCluster } from '../../test/support/cloud.ts';
 import { Builtin } from '../kube/object.ts';
 
-let cloud: TestCloud;
+let cloud: TestCluster;
 let operator: { kill(): void };
 
 beforeEach(async () => {
-  cloud = await readyCloud([['Memcached', 'memcached']]);
+  cloud = await createReadyCluster([['Memcached', 'memcached']]);
   operator = await cloud.start();
 });
 afterEach(() => {
@@ -19,13 +19,13 @@ afterEach(() => {
 const liveSpec = () => cloud.get(Builtin.Deployment, 'memcached')?.['spec'];
 const inPod = (spec: object) => ({ template: { spec } });
 const inContainer = (fields: object) =>
-  inPod({ containers: [{ ...(at(liveSpec(), 'template.spec.containers.0') as object), ...fields }] });
+  inPod({ containers: [{ ...(valueAtPath(liveSpec(), 'template.spec.containers.0') as object), ...fields }] });
 
 /** Patches the spec of the Deployment. Returns whether the operator reverts the change within one second. */
 async function isRevertedImmediately(spec: object): Promise<boolean> {
   const desired = liveSpec();
   await cloud.admin.mergePatch(Builtin.Deployment, { namespace, name: 'memcached' }, { spec });
-  return cloud.clock.until(() => isDeepStrictEqual(liveSpec(), desired), 1000);
+  return cloud.clock.advanceUntil(() => isDeepStrictEqual(liveSpec(), desired), 1000);
 }
 
 /** Acts as a controller that makes a change once per second. Returns how often the operator reverted it. */
@@ -49,7 +49,7 @@ it('repairs a scale to zero immediately after unrelated changes to the same obje
 
 it('forgets a conflict two hours after its back-off has ended', async () => {
   expect(await fight(20, () => ({ replicas: 0 }))).toBe(2);
-  await cloud.clock.until(() => at(liveSpec(), 'replicas') === 1);
+  await cloud.clock.advanceUntil(() => valueAtPath(liveSpec(), 'replicas') === 1);
   // Stopping the operator makes the idle period cheap to simulate.
   operator.kill();
   await cloud.clock.advance(2.5 * 3_600_000);
@@ -68,7 +68,7 @@ it('backs off from a controller that keeps changing one field to different value
 
 it('backs off from a controller that changes a different field each time', async () => {
   // Eight repairs have their own counter. The remaining ones share a counter, which allows three in this period.
-  const containers = at(liveSpec(), 'template.spec.containers') as object[];
+  const containers = valueAtPath(liveSpec(), 'template.spec.containers') as object[];
   const addSidecar = (second: number) =>
     inPod({ containers: [...containers, { name: `sidecar-${second}`, image: 'a:1' }] });
   expect(await fight(100, addSidecar)).toBe(11);
@@ -80,5 +80,5 @@ it.each([
 ])('repairs a scale to zero immediately during a back-off for another $conflict field', async ({ change }) => {
   expect(await fight(20, change)).toBe(2);
   await cloud.admin.mergePatch(Builtin.Deployment, { namespace, name: 'memcached' }, { spec: { replicas: 0 } });
-  expect(await cloud.clock.until(() => at(liveSpec(), 'replicas') === 1, 1000)).toBe(true);
+  expect(await cloud.clock.advanceUntil(() => valueAtPath(liveSpec(), 'replicas') === 1, 1000)).toBe(true);
 });

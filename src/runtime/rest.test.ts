@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { isReady, testCloud } from '../../test/support/cloud.ts';
+import { isReady, createTestCluster } from '../../test/support/cloud.ts';
 
 const kinds = ['MariaDB', 'Memcached', 'Keystone'];
 const faults = [...readFileSync('docs/reference/faults.md', 'utf8').matchAll(/^\| `([^`]+)` +\| \w+ +\|/gm)].map(
@@ -8,15 +8,15 @@ const faults = [...readFileSync('docs/reference/faults.md', 'utf8').matchAll(/^\
 );
 
 it('is looked at every now and then all the same', async () => {
-  const cloud = await testCloud();
-  let looks = 0;
-  const operator = await cloud.start({ roundMs: 60_000, hooks: { outcome: () => void looks++ } });
+  const cloud = await createTestCluster();
+  let reconciles = 0;
+  const operator = await cloud.start({ resyncPeriodMs: 60_000, hooks: { onReconcile: () => void reconciles++ } });
   await cloud.apply('Memcached', 'memcached');
-  expect(await cloud.clock.until(() => isReady(cloud.cr('Memcached', 'memcached')), 60_000)).toBe(true);
+  expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('Memcached', 'memcached')), 60_000)).toBe(true);
   await cloud.clock.advance(30_000);
-  looks = 0;
+  reconciles = 0;
   await cloud.clock.advance(180_000);
-  expect(looks).toBe(3);
+  expect(reconciles).toBe(3);
   operator.kill();
   cloud.world.stop();
 });
@@ -26,31 +26,31 @@ it('is looked at every now and then all the same', async () => {
  * whoever begins anew would say otherwise.
  */
 it.each(faults)('with %s, and when it is over, each status is what a look at this moment would say', async (fault) => {
-  const cloud = await testCloud({ delays: 'real-looking' });
+  const cloud = await createTestCluster({ delays: 'real-looking' });
   const { clock, world } = cloud;
   let operator = await cloud.start();
   const crs = () => kinds.map((kind) => cloud.cr(kind, kind.toLowerCase()));
-  const isUp = (): boolean => crs().every(isReady);
-  const said = () => crs().map((cr) => cr?.['status']);
-  const isSaidAnew = async (afterMs: number): Promise<void> => {
+  const areAllReady = (): boolean => crs().every(isReady);
+  const statuses = () => crs().map((cr) => cr?.['status']);
+  const expectSameStatusAfterRestart = async (afterMs: number): Promise<void> => {
     await clock.advance(afterMs);
-    const before = said();
+    const before = statuses();
     operator.kill();
     operator = await cloud.start();
     await clock.advance(30_000);
-    expect(said()).toEqual(before);
+    expect(statuses()).toEqual(before);
   };
-  const isLate = /^(volume|node)/.test(fault);
-  if (!isLate) world.faults.begin(fault);
+  const needsRunningPods = /^(volume|node)/.test(fault);
+  if (!needsRunningPods) world.faults.inject(fault);
   for (const kind of kinds) await cloud.apply(kind, kind.toLowerCase());
-  if (isLate) {
-    expect(await clock.until(isUp, 600_000)).toBe(true);
-    world.faults.begin(fault);
+  if (needsRunningPods) {
+    expect(await clock.advanceUntil(areAllReady, 600_000)).toBe(true);
+    world.faults.inject(fault);
   }
-  await isSaidAnew(900_000);
-  world.faults.end(fault);
-  expect(await clock.until(isUp, 3_600_000)).toBe(true);
-  for (const ms of [20_000, 900_000]) await isSaidAnew(ms);
+  await expectSameStatusAfterRestart(900_000);
+  world.faults.clear(fault);
+  expect(await clock.advanceUntil(areAllReady, 3_600_000)).toBe(true);
+  for (const ms of [20_000, 900_000]) await expectSameStatusAfterRestart(ms);
   operator.kill();
   world.stop();
 });

@@ -6,7 +6,7 @@ import { Builtin } from '../kube/object.ts';
  * Warns of a namespace `svc`, which is given what Pods of all others send to `mariadb.a.svc`. The policy in config/ refuses a
  * new one; it may have been there before, or nobody has installed the policy.
  */
-export async function tellOfSvcNamespace(client: KubeClient, log: Logger): Promise<void> {
+export async function warnIfSvcNamespaceExists(client: KubeClient, log: Logger): Promise<void> {
   // An operator for one namespace may not look.
   const found = await client.get(Builtin.Namespace, { name: 'svc' }).catch(() => undefined);
   if (found === undefined) return;

@@ -5,9 +5,9 @@ describe('the system clock', () => {
   beforeEach(() => vi.useFakeTimers());
   afterEach(() => vi.useRealTimers());
 
-  const DAY = 86_400_000;
+  const DAY_MS = 86_400_000;
 
-  it.each([{ ms: 0 }, { ms: 5_000 }, { ms: 40 * DAY }])(
+  it.each([{ ms: 0 }, { ms: 5_000 }, { ms: 40 * DAY_MS }])(
     'runs a timer of $ms ms once and not a moment early',
     ({ ms }) => {
       const run = vi.fn();
@@ -17,26 +17,26 @@ describe('the system clock', () => {
         vi.advanceTimersByTime(ms - 1);
         expect(run).not.toHaveBeenCalled();
       }
-      vi.advanceTimersByTime(100 * DAY);
+      vi.advanceTimersByTime(100 * DAY_MS);
       expect(run).toHaveBeenCalledOnce();
     },
   );
 
-  it.each([{ elapsed: 0 }, { elapsed: 30 * DAY }])('takes a timer back after $elapsed ms', ({ elapsed }) => {
+  it.each([{ elapsed: 0 }, { elapsed: 30 * DAY_MS }])('takes a timer back after $elapsed ms', ({ elapsed }) => {
     const run = vi.fn();
-    const cancel = systemClock.after(40 * DAY, run);
+    const cancel = systemClock.after(40 * DAY_MS, run);
     vi.advanceTimersByTime(elapsed);
     cancel();
-    vi.advanceTimersByTime(100 * DAY);
+    vi.advanceTimersByTime(100 * DAY_MS);
     expect(run).not.toHaveBeenCalled();
   });
 });
 
 it('takes a time that has passed for now, and Node has no warning to give', async () => {
-  const warned = vi.spyOn(process, 'emitWarning');
+  const emitWarning = vi.spyOn(process, 'emitWarning');
   await new Promise<void>((resolve) => void systemClock.after(-5, resolve));
-  expect(warned).not.toHaveBeenCalled();
-  warned.mockRestore();
+  expect(emitWarning).not.toHaveBeenCalled();
+  emitWarning.mockRestore();
 });
 
 describe('the system randomness', () => {
@@ -46,8 +46,8 @@ describe('the system randomness', () => {
   });
 
   it('gives fractions from 0 up to but without 1', () => {
-    const drawn = Array.from({ length: 1_000 }, () => systemRandom.fraction());
-    expect(drawn.every((fraction) => fraction >= 0 && fraction < 1)).toBe(true);
-    expect(new Set(drawn).size).toBeGreaterThan(900);
+    const samples = Array.from({ length: 1_000 }, () => systemRandom.fraction());
+    expect(samples.every((fraction) => fraction >= 0 && fraction < 1)).toBe(true);
+    expect(new Set(samples).size).toBeGreaterThan(900);
   });
 });

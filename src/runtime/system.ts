@@ -18,14 +18,14 @@ export const systemRandom: Random = {
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 function after(ms: number, run: () => void): () => void {
-  let timer = arm(ms);
+  let timer = startTimer(ms);
   return () => clearTimeout(timer);
 
-  function arm(rest: number): NodeJS.Timeout {
+  function startTimer(remainingMs: number): NodeJS.Timeout {
     // Node warns of a negative one, which a deadline that has just passed gives.
-    if (rest <= LONGEST_TIMER_MS) return setTimeout(run, Math.max(0, rest));
+    if (remainingMs <= LONGEST_TIMER_MS) return setTimeout(run, Math.max(0, remainingMs));
     return setTimeout(() => {
-      timer = arm(rest - LONGEST_TIMER_MS);
+      timer = startTimer(remainingMs - LONGEST_TIMER_MS);
     }, LONGEST_TIMER_MS);
   }
 }

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
-import { conditionOf, isReady, namespace, testCloud } from '../../test/support/cloud.ts';
+import { conditionOf, isReady, namespace, createTestCluster } from '../../test/support/cloud.ts';
 import { stableText } from '../../test/support/messages.ts';
-import { additionsTo } from '../kube/additions.ts';
-import { refusalOnLoopback } from '../kube/loopback.ts';
+import { findForeignFields } from '../kube/additions.ts';
+import { validateLoopbackHeaders } from '../kube/loopback.ts';
 import { Builtin } from '../kube/object.ts';
-import { tellOfDefinitions } from './definitions.ts';
-import { cachesAreSynced, eventLoopTurns, leaseIsSane, watchesAreAlive } from './serving/checks.ts';
-import { createLog } from './serving/log.ts';
-import { tellOfSvcNamespace } from './svc-namespace.ts';
+import { logUnavailableCrds } from './definitions.ts';
+import { cacheSyncCheck, eventLoopLagCheck, leaseRenewalCheck, watchActivityCheck } from './serving/checks.ts';
+import { createLogger } from './serving/log.ts';
+import { warnIfSvcNamespaceExists } from './svc-namespace.ts';
 
 // Holds the wording of health checks, logs, Events and conditions that the runtime tests identify by reason.
 // After you change a message, run `vitest -u` and review the difference.
@@ -15,40 +15,40 @@ import { tellOfSvcNamespace } from './svc-namespace.ts';
 it('health checks and rejected requests', () => {
   const watch = { type: Builtin.Deployment, isSynced: true, isServed: true, lastActivityMs: () => 300_001 };
   expect({
-    'idle watch': watchesAreAlive(() => [watch])(),
-    'cache not synced': cachesAreSynced(() => [{ ...watch, isSynced: false }])(),
-    'type not served': cachesAreSynced(() => [{ ...watch, isServed: false }])(),
-    'Lease not renewed': leaseIsSane({ sinceRenewalMs: () => 31_000 })(),
-    'event loop blocked': eventLoopTurns({ lagMs: () => 6_000, stop: () => {} })(),
-    'foreign Host header': refusalOnLoopback({ host: 'example.com' }),
-    'foreign Origin header': refusalOnLoopback({ host: 'localhost', origin: 'https://example.com' }),
+    'idle watch': watchActivityCheck(() => [watch])(),
+    'cache not synced': cacheSyncCheck(() => [{ ...watch, isSynced: false }])(),
+    'type not served': cacheSyncCheck(() => [{ ...watch, isServed: false }])(),
+    'Lease not renewed': leaseRenewalCheck({ sinceRenewalMs: () => 31_000 })(),
+    'event loop blocked': eventLoopLagCheck({ lagMs: () => 6_000, stop: () => {} })(),
+    'foreign Host header': validateLoopbackHeaders({ host: 'example.com' }),
+    'foreign Origin header': validateLoopbackHeaders({ host: 'localhost', origin: 'https://example.com' }),
   }).toMatchSnapshot();
 });
 
 it('drift', () => {
   const live = { type: 'NodePort', containers: [{ name: 'a' }, { name: 'b' }] };
-  const fields = { type: { usually: 'ClusterIP' }, containers: { isOurs: true } } as const;
-  expect(additionsTo({ containers: [{ name: 'a' }] }, live, { fields })?.found).toMatchSnapshot();
+  const fields = { type: { defaultValue: 'ClusterIP' }, containers: { isExclusive: true } } as const;
+  expect(findForeignFields({ containers: [{ name: 'a' }] }, live, { fields })?.descriptions).toMatchSnapshot();
 });
 
 it('startup logs', async () => {
-  const cloud = await testCloud();
+  const cloud = await createTestCluster();
   const messages: string[] = [];
   const write = (line: string): void => void messages.push((JSON.parse(line) as { msg: string }).msg);
-  const log = createLog({ clock: cloud.clock, destination: { write } });
-  tellOfDefinitions(log, { missing: ['novas.openstack.k8s.io'], ending: ['glances.openstack.k8s.io'] });
+  const log = createLogger({ clock: cloud.clock, destination: { write } });
+  logUnavailableCrds(log, { missing: ['novas.openstack.k8s.io'], terminating: ['glances.openstack.k8s.io'] });
   await cloud.admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'svc' } });
-  await tellOfSvcNamespace(cloud.admin, log);
+  await warnIfSvcNamespaceExists(cloud.admin, log);
   expect(messages).toMatchSnapshot();
   cloud.world.stop();
 });
 
 it('Events and conditions', async () => {
-  const cloud = await testCloud();
+  const cloud = await createTestCluster();
   const { admin, clock } = cloud;
   const at = (name: string) => ({ namespace, name });
   const expectWording = async (situation: string, message: () => unknown): Promise<void> => {
-    expect(await clock.until(() => message() !== undefined, 600_000), situation).toBe(true);
+    expect(await clock.advanceUntil(() => message() !== undefined, 600_000), situation).toBe(true);
     expect(stableText(String(message()))).toMatchSnapshot(situation);
   };
   const event = (reason: string, name: string) => () =>
@@ -61,12 +61,12 @@ it('Events and conditions', async () => {
     const found = conditionOf(cloud.cr(kind, kind.toLowerCase()), type);
     return found?.reason === reason ? found.message : undefined;
   };
-  const untilReady = () => clock.until(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
+  const waitForReady = () => clock.advanceUntil(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
 
   const operator = await cloud.start();
   for (const kind of ['MariaDB', 'Memcached', 'Keystone'])
     await cloud.apply(kind, kind.toLowerCase(), { deletionPolicy: 'Delete' });
-  await untilReady();
+  await waitForReady();
 
   for (const [name, operatorNamespace] of [
     ['foreign', 'second'],
@@ -87,7 +87,7 @@ it('Events and conditions', async () => {
     await admin.mergePatch(Builtin.Secret, at(name), { data: { [key]: btoa('two\nlines') } });
     await expectWording(`invalid ${name}`, condition('Keystone', 'Stalled', 'SecretInvalid'));
     await admin.mergePatch(Builtin.Secret, at(name), { data });
-    await untilReady();
+    await waitForReady();
   }
 
   await admin.delete(cloud.typeOf('MariaDB'), at('mariadb'));

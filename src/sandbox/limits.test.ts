@@ -3,44 +3,53 @@ import { expect, it } from 'vitest';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 
-import { startHttp } from './http/server.ts';
-import { definition, deployment, job, object, statefulSet, template, testApi, testWorld } from './test-world.ts';
+import { startSandboxHttpServer } from './http/server.ts';
+import {
+  buildCrd,
+  buildDeployment,
+  buildJob,
+  buildObject,
+  buildStatefulSet,
+  buildPodTemplate,
+  createTestApi,
+  createTestCluster,
+} from './test-world.ts';
 
 /** What a real cluster does and the sandbox refuses, as docs/reference/sandbox.md lists it, and an object that asks for it. */
-const refused: readonly [what: string, type: ResourceType, ...objects: KubeObject[]][] = [
+const unsupportedObjects: readonly [description: string, type: ResourceType, ...objects: KubeObject[]][] = [
   [
     'Services of type `ExternalName`',
     Builtin.Service,
-    object(Builtin.Service, 'a', { spec: { type: 'ExternalName' } }),
+    buildObject(Builtin.Service, 'a', { spec: { type: 'ExternalName' } }),
   ],
   [
     'The workload fields `paused` and `minReadySeconds`',
     Builtin.Deployment,
-    deployment('a', { paused: true }),
-    deployment('a', { minReadySeconds: 5 }),
+    buildDeployment('a', { paused: true }),
+    buildDeployment('a', { minReadySeconds: 5 }),
   ],
   [
     'StatefulSets that use any of the following: rolling updates combined with `Parallel` Pod management, a `partition`, custom `ordinals`, or automatic PVC deletion',
     Builtin.StatefulSet,
-    statefulSet('a', { podManagementPolicy: 'Parallel' }),
-    statefulSet('a', { updateStrategy: { rollingUpdate: { partition: 1 } } }),
-    statefulSet('a', { persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete', whenScaled: 'Retain' } }),
-    statefulSet('a', { ordinals: { start: 1 } }),
+    buildStatefulSet('a', { podManagementPolicy: 'Parallel' }),
+    buildStatefulSet('a', { updateStrategy: { rollingUpdate: { partition: 1 } } }),
+    buildStatefulSet('a', { persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete', whenScaled: 'Retain' } }),
+    buildStatefulSet('a', { ordinals: { start: 1 } }),
   ],
   [
     'DaemonSets with `maxSurge`, `minReadySeconds` or Pod template affinity',
     Builtin.DaemonSet,
     daemonSet({ updateStrategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } } }),
     daemonSet({ minReadySeconds: 5 }),
-    daemonSet({ template: withPod({ affinity: { nodeAffinity: {} } }) }),
+    daemonSet({ template: podTemplate({ affinity: { nodeAffinity: {} } }) }),
   ],
   [
     'Indexed or suspended Jobs, and Jobs with `restartPolicy: OnFailure`, a `podFailurePolicy` or a `successPolicy`',
     Builtin.Job,
-    job('a', { completionMode: 'Indexed', completions: 1 }),
-    job('a', { suspend: true }),
-    job('a', { podFailurePolicy: { rules: [] } }),
-    job('a', { successPolicy: { rules: [] } }),
+    buildJob('a', { completionMode: 'Indexed', completions: 1 }),
+    buildJob('a', { suspend: true }),
+    buildJob('a', { podFailurePolicy: { rules: [] } }),
+    buildJob('a', { successPolicy: { rules: [] } }),
   ],
   [
     'PVCs with a `dataSource`, `selector` or `volumeName`, and StorageClasses with `WaitForFirstConsumer` binding',
@@ -52,18 +61,18 @@ const refused: readonly [what: string, type: ResourceType, ...objects: KubeObjec
   [
     'Pods with sidecar or ephemeral containers, readiness gates, scheduling gates, resource claims or `activeDeadlineSeconds`',
     Builtin.Deployment,
-    deployment('a', {}, withPod({ initContainers: [{ name: 'b', image: 'b:1', restartPolicy: 'Always' }] })),
-    deployment('a', {}, withPod({ readinessGates: [{ conditionType: 'x' }] })),
-    deployment('a', {}, withPod({ schedulingGates: [{ name: 'x' }] })),
-    deployment('a', {}, withPod({ resourceClaims: [{ name: 'x' }] })),
+    buildDeployment('a', {}, podTemplate({ initContainers: [{ name: 'b', image: 'b:1', restartPolicy: 'Always' }] })),
+    buildDeployment('a', {}, podTemplate({ readinessGates: [{ conditionType: 'x' }] })),
+    buildDeployment('a', {}, podTemplate({ schedulingGates: [{ name: 'x' }] })),
+    buildDeployment('a', {}, podTemplate({ resourceClaims: [{ name: 'x' }] })),
   ],
   [
     'Required Pod affinity, and required Pod anti-affinity across namespaces',
     Builtin.Deployment,
-    deployment(
+    buildDeployment(
       'a',
       {},
-      withPod({
+      podTemplate({
         affinity: {
           podAntiAffinity: {
             requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'zone', namespaces: ['other'] }],
@@ -75,34 +84,40 @@ const refused: readonly [what: string, type: ResourceType, ...objects: KubeObjec
   [
     'Volume types other than `secret`, `configMap`, `persistentVolumeClaim`, `emptyDir`, `hostPath`, `downwardAPI` and `projected`',
     Builtin.Deployment,
-    deployment('a', {}, withPod({ volumes: [{ name: 'v', nfs: { server: 's', path: '/' } }] })),
+    buildDeployment('a', {}, podTemplate({ volumes: [{ name: 'v', nfs: { server: 's', path: '/' } }] })),
   ],
   [
     'CRD schemas with `allOf`, `anyOf`, `oneOf`, `not`, embedded resources, or formats that the operator does not use',
     Builtin.CustomResourceDefinition,
-    schema({ anyOf: [{ required: ['a'] }] }),
-    schema({ 'x-kubernetes-embedded-resource': true }),
-    schema({ properties: { a: { type: 'string', format: 'ipv4' } } }),
+    crdWithSchema({ anyOf: [{ required: ['a'] }] }),
+    crdWithSchema({ 'x-kubernetes-embedded-resource': true }),
+    crdWithSchema({ properties: { a: { type: 'string', format: 'ipv4' } } }),
   ],
   [
     'CEL validation rules with `optionalOldSelf`, or with functions that the operator does not use',
     Builtin.CustomResourceDefinition,
-    rule({ rule: 'self.a.lowerAscii() == "x"' }),
-    rule({ rule: 'true', messageExpression: 'self.a.upperAscii()' }),
-    rule({ rule: 'true', optionalOldSelf: true }),
+    crdWithRule({ rule: 'self.a.lowerAscii() == "x"' }),
+    crdWithRule({ rule: 'true', messageExpression: 'self.a.upperAscii()' }),
+    crdWithRule({ rule: 'true', optionalOldSelf: true }),
   ],
 ];
 
-it.each(refused)('refuses %s', (_what, type, ...objects) => {
-  for (const asked of objects)
+it.each(unsupportedObjects)('refuses %s', (_description, type, ...objects) => {
+  for (const candidate of objects)
     expect(
-      outcome(() => testApi().api.create(type, asked)),
-      JSON.stringify(asked),
+      statusCodeOf(() => createTestApi().api.create(type, candidate)),
+      JSON.stringify(candidate),
     ).toBe(501);
 });
 
 /** The same of requests. */
-const unanswered: readonly [what: string, method: string, path: string, status: number, contentType: string][] = [
+const unsupportedRequests: readonly [
+  description: string,
+  method: string,
+  path: string,
+  status: number,
+  contentType: string,
+][] = [
   [
     'Kinds that the operator does not create, such as CronJob, Role, ResourceQuota and PersistentVolume',
     'GET',
@@ -133,13 +148,13 @@ const unanswered: readonly [what: string, method: string, path: string, status: 
   ],
 ];
 
-it.each(unanswered)('refuses %s', async (_what, method, path, status, contentType) => {
-  const world = testWorld();
-  const server = await startHttp({ world });
+it.each(unsupportedRequests)('refuses %s', async (_description, method, path, status, contentType) => {
+  const world = createTestCluster();
+  const server = await startSandboxHttpServer({ world });
   try {
     const body = method === 'GET' ? {} : { body: '{"metadata":{"$bogus/x":1}}' };
-    const answer = await fetch(server.url + path, { method, headers: { 'content-type': contentType }, ...body });
-    expect(answer.status, await answer.text()).toBe(status);
+    const response = await fetch(server.url + path, { method, headers: { 'content-type': contentType }, ...body });
+    expect(response.status, await response.text()).toBe(status);
   } finally {
     await server.close();
     world.stop();
@@ -149,10 +164,12 @@ it.each(unanswered)('refuses %s', async (_what, method, path, status, contentTyp
 it('refuses what docs/reference/sandbox.md lists, and lists no more', () => {
   const page = readFileSync(new URL('../../docs/reference/sandbox.md', import.meta.url), 'utf8');
   const [, list = ''] = /<!-- refused -->\n+([\s\S]*?)\n+<!-- end -->/.exec(page) ?? [];
-  expect(list.split('\n')).toEqual([...refused, ...unanswered].map(([what]) => `- ${what}`));
+  expect(list.split('\n')).toEqual(
+    [...unsupportedObjects, ...unsupportedRequests].map(([description]) => `- ${description}`),
+  );
 });
 
-function outcome(run: () => unknown): number {
+function statusCodeOf(run: () => unknown): number {
   try {
     run();
     return 200;
@@ -163,25 +180,27 @@ function outcome(run: () => unknown): number {
 }
 
 function daemonSet(spec: object): KubeObject {
-  return object(Builtin.DaemonSet, 'a', {
-    spec: { selector: { matchLabels: { app: 'a' } }, template: template('a'), ...spec },
+  return buildObject(Builtin.DaemonSet, 'a', {
+    spec: { selector: { matchLabels: { app: 'a' } }, template: buildPodTemplate('a'), ...spec },
   });
 }
 
 function claim(spec: object): KubeObject {
   const resources = { requests: { storage: '1Gi' } };
-  return object(Builtin.PersistentVolumeClaim, 'a', { spec: { accessModes: ['ReadWriteOnce'], resources, ...spec } });
+  return buildObject(Builtin.PersistentVolumeClaim, 'a', {
+    spec: { accessModes: ['ReadWriteOnce'], resources, ...spec },
+  });
 }
 
-function withPod(spec: object): ReturnType<typeof template> {
-  return template('a', { containers: [{ name: 'main', image: 'i:1' }], ...spec });
+function podTemplate(spec: object): ReturnType<typeof buildPodTemplate> {
+  return buildPodTemplate('a', { containers: [{ name: 'main', image: 'i:1' }], ...spec });
 }
 
-function schema(spec: object): KubeObject {
-  const wanted = { type: 'object', properties: { a: { type: 'string' } }, ...spec };
-  return definition('widgets', 'Widget', { type: 'object', properties: { spec: wanted } });
+function crdWithSchema(spec: object): KubeObject {
+  const specSchema = { type: 'object', properties: { a: { type: 'string' } }, ...spec };
+  return buildCrd('widgets', 'Widget', { type: 'object', properties: { spec: specSchema } });
 }
 
-function rule(validation: object): KubeObject {
-  return schema({ 'x-kubernetes-validations': [validation] });
+function crdWithRule(validation: object): KubeObject {
+  return crdWithSchema({ 'x-kubernetes-validations': [validation] });
 }

@@ -1,8 +1,8 @@
-import { ApiError, type ApiReason } from '../kube/errors.ts';
+import { ApiError, type ApiErrorReason } from '../kube/errors.ts';
 import type { ResourceType } from '../kube/object.ts';
 
 /** One `details.causes` of a Status. */
-export interface Cause {
+export interface StatusCause {
   readonly field: string;
   readonly message: string;
   /** `FieldValueInvalid`…; told from the message where it is absent. */
@@ -10,23 +10,23 @@ export interface Cause {
 }
 
 /** `details` of a Status. */
-export interface RefusalDetails {
+export interface StatusDetails {
   readonly name?: string;
   readonly group?: string;
   readonly kind?: string;
   readonly uid?: string;
   /** Some are about no field. */
-  readonly causes?: readonly (Cause | Omit<Cause, 'field'>)[];
+  readonly causes?: readonly (StatusCause | Omit<StatusCause, 'field'>)[];
   readonly retryAfterSeconds?: number;
 }
 
 /** What the API server refuses, with what its Status tells besides the message. */
-export class Refusal extends ApiError {
-  readonly details: RefusalDetails | undefined;
+export class StatusError extends ApiError {
+  readonly details: StatusDetails | undefined;
   /** `reason` of the Status, where it is not that of the class of errors. */
   readonly statusReason: string | undefined;
 
-  constructor(reason: ApiReason, message: string, code: number, details?: RefusalDetails, statusReason?: string) {
+  constructor(reason: ApiErrorReason, message: string, code: number, details?: StatusDetails, statusReason?: string) {
     super(reason, message, {
       code,
       causes: (details?.causes ?? []).map((cause) => ({ field: '', ...cause })),
@@ -38,47 +38,56 @@ export class Refusal extends ApiError {
 }
 
 /** A body that cannot be taken for an object of the type: a wrong type of value, or an unknown field where that matters. */
-export class Unreadable extends Refusal {
+export class DecodeError extends StatusError {
   /** Without what it was taken for. */
-  readonly why: string;
+  readonly detail: string;
 
-  constructor({ kind, version }: ResourceType, why: string, given = { kind, version }) {
-    super('BadRequest', `${given.kind} in version "${given.version}" cannot be handled as a ${kind}: ${why}`, 400);
-    this.why = why;
+  constructor({ kind, version }: ResourceType, detail: string, received = { kind, version }) {
+    super(
+      'BadRequest',
+      `${received.kind} in version "${received.version}" cannot be handled as a ${kind}: ${detail}`,
+      400,
+    );
+    this.detail = detail;
   }
 }
 
 /** One field of an object is wrong: `message` begins as the server's does, `Required value: …`, `Invalid value: …`. */
-export function invalid(type: ResourceType, name: string, field: string, message: string): Refusal {
-  return invalidFor(type, name, [{ field, message }]);
+export function invalidFieldError(type: ResourceType, name: string, field: string, message: string): StatusError {
+  return invalidFieldsError(type, name, [{ field, message }]);
 }
 
 /** Several fields are invalid. The details list all `causes`, and the message lists those in `inMessage`. */
-export function invalidFor(type: ResourceType, name: string, causes: readonly Cause[], inMessage = causes): Refusal {
-  const said = inMessage.map(({ field, message }) => `${field}: ${message}`);
-  const all = said.length === 1 ? said[0] : `[${said.join(', ')}]`;
-  const what = type.group === '' ? type.kind : `${type.kind}.${type.group}`;
-  const named = causes.map((cause) => ({ reason: causeReason(cause.message), ...cause }));
-  return new Refusal('Invalid', `${what} "${name}" is invalid: ${all}`, 422, {
+export function invalidFieldsError(
+  type: ResourceType,
+  name: string,
+  causes: readonly StatusCause[],
+  inMessage = causes,
+): StatusError {
+  const messages = inMessage.map(({ field, message }) => `${field}: ${message}`);
+  const summary = messages.length === 1 ? messages[0] : `[${messages.join(', ')}]`;
+  const groupKind = type.group === '' ? type.kind : `${type.kind}.${type.group}`;
+  const causesWithReason = causes.map((cause) => ({ reason: causeReason(cause.message), ...cause }));
+  return new StatusError('Invalid', `${groupKind} "${name}" is invalid: ${summary}`, 422, {
     ...(name === '' ? {} : { name }),
-    ...groupOf(type.group),
+    ...groupField(type.group),
     ...(type.kind === '' ? {} : { kind: type.kind }),
-    causes: named,
+    causes: causesWithReason,
   });
 }
 
-export function notFound(resource: string, name: string): Refusal {
-  return new Refusal('NotFound', `${resource} "${name}" not found`, 404, detailsOf(resource, name));
+export function notFoundError(resource: string, name: string): StatusError {
+  return new StatusError('NotFound', `${resource} "${name}" not found`, 404, detailsOf(resource, name));
 }
 
 /** Nothing is served there. */
-export function notServed(): Refusal {
-  return new Refusal('NotFound', 'the server could not find the requested resource', 404, {});
+export function resourceNotServedError(): StatusError {
+  return new StatusError('NotFound', 'the server could not find the requested resource', 404, {});
 }
 
-export function alreadyExists(resource: string, name: string, isDeleting: boolean): Refusal {
+export function alreadyExistsError(resource: string, name: string, isDeleting: boolean): StatusError {
   const prefix = isDeleting ? 'object is being deleted: ' : '';
-  return new Refusal(
+  return new StatusError(
     'AlreadyExists',
     `${prefix}${resource} "${name}" already exists`,
     409,
@@ -87,82 +96,82 @@ export function alreadyExists(resource: string, name: string, isDeleting: boolea
   );
 }
 
-export function conflict(resource: string, name: string, why: string): Refusal {
-  const message = `Operation cannot be fulfilled on ${resource} "${name}": ${why}`;
-  return new Refusal('Conflict', message, 409, detailsOf(resource, name));
+export function conflictError(resource: string, name: string, detail: string): StatusError {
+  const message = `Operation cannot be fulfilled on ${resource} "${name}": ${detail}`;
+  return new StatusError('Conflict', message, 409, detailsOf(resource, name));
 }
 
-export function forbidden(resource: string, name: string, why: string): Refusal {
-  return new Refusal('Forbidden', `${resource} "${name}" is forbidden: ${why}`, 403, detailsOf(resource, name));
+export function forbiddenError(resource: string, name: string, detail: string): StatusError {
+  return new StatusError('Forbidden', `${resource} "${name}" is forbidden: ${detail}`, 403, detailsOf(resource, name));
 }
 
 /** A parameter of the request is wrong. `options` is `CreateOptions`, `ListOptions`… */
-export function invalidOptions(options: string, causes: readonly Cause[]): Refusal {
-  return invalidFor({ ...OPTIONS, kind: options }, '', causes);
+export function invalidOptionsError(options: string, causes: readonly StatusCause[]): StatusError {
+  return invalidFieldsError({ ...OPTIONS_TYPE, kind: options }, '', causes);
 }
 
-const OPTIONS: ResourceType = { group: 'meta.k8s.io', version: 'v1', kind: '', plural: '', namespaced: false };
+const OPTIONS_TYPE: ResourceType = { group: 'meta.k8s.io', version: 'v1', kind: '', plural: '', namespaced: false };
 
 /** A patch makes what cannot be read. */
-export function invalidPatch(patched: unknown, { why }: Unreadable): Refusal {
-  const message = `Invalid value: ${JSON.stringify(JSON.stringify(patched))}: ${why}`;
-  return invalidFor({ ...OPTIONS, group: '' }, '', [{ field: 'patch', message }]);
+export function invalidPatchError(patched: unknown, { detail }: DecodeError): StatusError {
+  const message = `Invalid value: ${JSON.stringify(JSON.stringify(patched))}: ${detail}`;
+  return invalidFieldsError({ ...OPTIONS_TYPE, group: '' }, '', [{ field: 'patch', message }]);
 }
 
-export function methodNotAllowed(): Refusal {
-  const why = 'the server does not allow this method on the requested resource';
-  return new Refusal('Unsupported', why, 405, {}, 'MethodNotAllowed');
+export function methodNotAllowedError(): StatusError {
+  const message = 'the server does not allow this method on the requested resource';
+  return new StatusError('Unsupported', message, 405, {}, 'MethodNotAllowed');
 }
 
 /** A new object of a type whose CustomResourceDefinition is being deleted. */
-export function definitionTerminating(): Refusal {
-  const why = 'create not allowed while custom resource definition is terminating';
-  return new Refusal('Unsupported', why, 405, {}, 'MethodNotAllowed');
+export function crdTerminatingError(): StatusError {
+  const message = 'create not allowed while custom resource definition is terminating';
+  return new StatusError('Unsupported', message, 405, {}, 'MethodNotAllowed');
 }
 
 /** What the real server did not foresee: an Internal Server Error that is only a message. */
-export function failure(message: string): Refusal {
-  return new Refusal('ServerError', message, 500, undefined, '');
+export function internalServerError(message: string): StatusError {
+  return new StatusError('ServerError', message, 500, undefined, '');
 }
 
 /** Something new in a namespace that is going. */
-export function terminating(resource: string, name: string, namespace: string): Refusal {
-  const why = `unable to create new content in namespace ${namespace} because it is being terminated`;
+export function namespaceTerminatingError(resource: string, name: string, namespace: string): StatusError {
+  const detail = `unable to create new content in namespace ${namespace} because it is being terminated`;
   const cause = {
     reason: 'NamespaceTerminating',
     message: `namespace ${namespace} is being terminated`,
     field: 'metadata.namespace',
   };
-  const { message, details } = forbidden(resource, name, why);
-  return new Refusal('Forbidden', message, 403, { ...details, causes: [cause] });
+  const { message, details } = forbiddenError(resource, name, detail);
+  return new StatusError('Forbidden', message, 403, { ...details, causes: [cause] });
 }
 
-export function badRequest(message: string): Refusal {
-  return new Refusal('BadRequest', message, 400);
+export function badRequestError(message: string): StatusError {
+  return new StatusError('BadRequest', message, 400);
 }
 
 /** A watch or page of a version that is no longer known. */
-export function expired(version: number, oldest: number): Refusal {
-  return new Refusal('Expired', `too old resource version: ${version} (${oldest})`, 410);
+export function resourceVersionExpiredError(version: number, oldest: number): StatusError {
+  return new StatusError('Expired', `too old resource version: ${version} (${oldest})`, 410);
 }
 
 /** What the real server would do and the sandbox does not. */
-export function unsupported(what: string): Refusal {
-  return new Refusal('Unsupported', `the sandbox does not emulate ${what}`, 501, undefined, 'NotImplemented');
+export function notEmulatedError(feature: string): StatusError {
+  return new StatusError('Unsupported', `the sandbox does not emulate ${feature}`, 501, undefined, 'NotImplemented');
 }
 
 /** Of `deployments.apps`. */
-function detailsOf(resource: string, name: string): RefusalDetails {
+function detailsOf(resource: string, name: string): StatusDetails {
   const dot = resource.indexOf('.');
   if (dot < 0) return { name, kind: resource };
-  return { name, ...groupOf(resource.slice(dot + 1)), kind: resource.slice(0, dot) };
+  return { name, ...groupField(resource.slice(dot + 1)), kind: resource.slice(0, dot) };
 }
 
-function groupOf(group: string): { group?: string } {
+function groupField(group: string): { group?: string } {
   return group === '' ? {} : { group };
 }
 
-const CAUSES: readonly (readonly [RegExp, string])[] = [
+const CAUSE_REASONS: readonly (readonly [RegExp, string])[] = [
   [/^Required value/, 'FieldValueRequired'],
   [/^Forbidden/, 'FieldValueForbidden'],
   [/^Unsupported value/, 'FieldValueNotSupported'],
@@ -174,5 +183,5 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
 ];
 
 function causeReason(message: string): string {
-  return CAUSES.find(([pattern]) => pattern.test(message))?.[1] ?? 'FieldValueInvalid';
+  return CAUSE_REASONS.find(([pattern]) => pattern.test(message))?.[1] ?? 'FieldValueInvalid';
 }

@@ -1,13 +1,13 @@
 import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import type { Random } from '../kube/ports.ts';
 import { VirtualClock } from '../kube/virtual-clock.ts';
-import { SandboxApi, type SandboxOptions } from './api/api.ts';
+import { SandboxApi, type SandboxApiOptions } from './api/api.ts';
 import { recordAt, recordsAt } from './json.ts';
-import { startWorld, type World, type WorldOptions } from './world.ts';
+import { startSimulatedCluster, type SimulatedCluster, type SimulatedClusterOptions } from './world.ts';
 
 /** Worlds and objects for the tests of this folder. */
 
-export function seeded(seed = 1): Random {
+export function seededRandom(seed = 1): Random {
   let state = seed >>> 0;
   const fraction = (): number => {
     state = (state + 0x6d2b79f5) >>> 0;
@@ -18,17 +18,19 @@ export function seeded(seed = 1): Random {
   return { fraction, bytes: (count) => Uint8Array.from({ length: count }, () => Math.floor(fraction() * 256)) };
 }
 
-export function testApi(options: Partial<SandboxOptions> = {}): { api: SandboxApi; clock: VirtualClock } {
+export function createTestApi(options: Partial<SandboxApiOptions> = {}): { api: SandboxApi; clock: VirtualClock } {
   const clock = new VirtualClock();
-  return { api: new SandboxApi({ clock, random: seeded(), ...options }), clock };
+  return { api: new SandboxApi({ clock, random: seededRandom(), ...options }), clock };
 }
 
-export function testWorld(options: Partial<WorldOptions> & { seed?: number } = {}): World & { clock: VirtualClock } {
+export function createTestCluster(
+  options: Partial<SimulatedClusterOptions> & { seed?: number } = {},
+): SimulatedCluster & { clock: VirtualClock } {
   const clock = new VirtualClock();
-  return { ...startWorld({ clock, random: seeded(options.seed), ...options }), clock };
+  return { ...startSimulatedCluster({ clock, random: seededRandom(options.seed), ...options }), clock };
 }
 
-export function object(type: ResourceType, name: string, rest: Record<string, unknown> = {}): KubeObject {
+export function buildObject(type: ResourceType, name: string, rest: Record<string, unknown> = {}): KubeObject {
   const { metadata, ...fields } = rest;
   const namespace = type.namespaced ? { namespace: 'default' } : {};
   return {
@@ -39,39 +41,39 @@ export function object(type: ResourceType, name: string, rest: Record<string, un
   };
 }
 
-export function secret(name: string, data: Record<string, string> = { password: 'c2VjcmV0' }): KubeObject {
-  return object(Builtin.Secret, name, { data });
+export function buildSecret(name: string, data: Record<string, string> = { password: 'c2VjcmV0' }): KubeObject {
+  return buildObject(Builtin.Secret, name, { data });
 }
 
-export function template(app: string, spec: object = {}, annotations: Record<string, string> = {}): object {
+export function buildPodTemplate(app: string, spec: object = {}, annotations: Record<string, string> = {}): object {
   const container = { name: 'main', image: 'registry/main:1' };
   return { metadata: { labels: { app }, annotations }, spec: { containers: [container], ...spec } };
 }
 
-export function deployment(name: string, spec: object = {}, pod: object = template(name)): KubeObject {
-  return object(Builtin.Deployment, name, {
+export function buildDeployment(name: string, spec: object = {}, pod: object = buildPodTemplate(name)): KubeObject {
+  return buildObject(Builtin.Deployment, name, {
     spec: { replicas: 1, selector: { matchLabels: { app: name } }, template: pod, ...spec },
   });
 }
 
-export function job(name: string, spec: object = {}, annotations: Record<string, string> = {}): KubeObject {
-  return object(Builtin.Job, name, {
-    spec: { template: template(name, { restartPolicy: 'Never' }, annotations), ...spec },
+export function buildJob(name: string, spec: object = {}, annotations: Record<string, string> = {}): KubeObject {
+  return buildObject(Builtin.Job, name, {
+    spec: { template: buildPodTemplate(name, { restartPolicy: 'Never' }, annotations), ...spec },
   });
 }
 
-export function statefulSet(name: string, spec: object = {}, pod: object = template(name)): KubeObject {
-  const data = {
+export function buildStatefulSet(name: string, spec: object = {}, pod: object = buildPodTemplate(name)): KubeObject {
+  const claimTemplate = {
     metadata: { name: 'data' },
     spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
   };
   const selector = { matchLabels: { app: name } };
-  return object(Builtin.StatefulSet, name, {
-    spec: { replicas: 2, serviceName: name, selector, template: pod, volumeClaimTemplates: [data], ...spec },
+  return buildObject(Builtin.StatefulSet, name, {
+    spec: { replicas: 2, serviceName: name, selector, template: pod, volumeClaimTemplates: [claimTemplate], ...spec },
   });
 }
 
-export function definition(plural: string, kind: string, schema: object = ANYTHING): KubeObject {
+export function buildCrd(plural: string, kind: string, schema: object = PERMISSIVE_SCHEMA): KubeObject {
   const version = {
     name: 'v1',
     served: true,
@@ -79,21 +81,21 @@ export function definition(plural: string, kind: string, schema: object = ANYTHI
     subresources: { status: {} },
     schema: { openAPIV3Schema: schema },
   };
-  return object(Builtin.CustomResourceDefinition, `${plural}.example.com`, {
+  return buildObject(Builtin.CustomResourceDefinition, `${plural}.example.com`, {
     spec: { group: 'example.com', scope: 'Namespaced', names: { plural, kind }, versions: [version] },
   });
 }
 
-const ANYTHING = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+const PERMISSIVE_SCHEMA = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
 
-export function customType(plural: string, kind: string): ResourceType {
+export function exampleResourceType(plural: string, kind: string): ResourceType {
   return { group: 'example.com', version: 'v1', kind, plural, namespaced: true };
 }
 
-export function status(found: KubeObject | undefined): Record<string, unknown> {
-  return recordAt(found, 'status');
+export function getStatus(resource: KubeObject | undefined): Record<string, unknown> {
+  return recordAt(resource, 'status');
 }
 
-export function conditionOf(found: KubeObject | undefined, type: string): Record<string, unknown> | undefined {
-  return recordsAt(found, 'status', 'conditions').find((condition) => condition['type'] === type);
+export function getCondition(resource: KubeObject | undefined, type: string): Record<string, unknown> | undefined {
+  return recordsAt(resource, 'status', 'conditions').find((condition) => condition['type'] === type);
 }

@@ -1,41 +1,53 @@
 import { expect, it } from 'vitest';
 import { Builtin } from '../kube/object.ts';
-import { conditionOf, deployment, job, object, secret, statefulSet, testWorld } from './test-world.ts';
+import {
+  getCondition,
+  buildDeployment,
+  buildJob,
+  buildObject,
+  buildSecret,
+  buildStatefulSet,
+  createTestCluster,
+} from './test-world.ts';
 
-function bringUp(seed: number) {
-  const world = testWorld({ seed });
+function startWithWorkloads(seed: number) {
+  const cluster = createTestCluster({ seed });
   const events: string[] = [];
-  world.api.store.subscribe(undefined, ({ type, object: { kind, metadata } }) => {
-    events.push(`${world.clock.monotonic()} ${type} ${kind}/${metadata.name} ${metadata.resourceVersion}`);
+  cluster.api.store.subscribe(undefined, ({ type, object: { kind, metadata } }) => {
+    events.push(`${cluster.clock.monotonic()} ${type} ${kind}/${metadata.name} ${metadata.resourceVersion}`);
   });
   for (let i = 0; i < 10; i++) {
-    world.api.create(Builtin.Secret, secret(`secret-${i}`));
-    world.api.create(Builtin.Service, object(Builtin.Service, `service-${i}`, { spec: { ports: [{ port: 80 }] } }));
+    cluster.api.create(Builtin.Secret, buildSecret(`secret-${i}`));
+    cluster.api.create(
+      Builtin.Service,
+      buildObject(Builtin.Service, `service-${i}`, { spec: { ports: [{ port: 80 }] } }),
+    );
   }
-  for (let i = 0; i < 8; i++) world.api.create(Builtin.Job, job(`job-${i}`));
-  for (let i = 0; i < 8; i++) world.api.create(Builtin.Deployment, deployment(`deployment-${i}`));
-  for (let i = 0; i < 4; i++) world.api.create(Builtin.StatefulSet, statefulSet(`set-${i}`, { replicas: 1 }));
-  return { world, events };
+  for (let i = 0; i < 8; i++) cluster.api.create(Builtin.Job, buildJob(`job-${i}`));
+  for (let i = 0; i < 8; i++) cluster.api.create(Builtin.Deployment, buildDeployment(`deployment-${i}`));
+  for (let i = 0; i < 4; i++) cluster.api.create(Builtin.StatefulSet, buildStatefulSet(`set-${i}`, { replicas: 1 }));
+  return { cluster, events };
 }
 
 it('brings up everything within a virtual second, and stops without leaving a timer', async () => {
-  const { world } = bringUp(1);
-  await world.clock.advance(1000);
-  for (const made of world.api.list(Builtin.Deployment).items)
-    expect(conditionOf(made, 'Available')?.['status']).toBe('True');
-  for (const made of world.api.list(Builtin.Job).items) expect(conditionOf(made, 'Complete')?.['status']).toBe('True');
-  for (const made of world.api.list(Builtin.StatefulSet).items)
-    expect(made['status']).toMatchObject({ readyReplicas: 1 });
-  world.stop();
-  expect(await world.clock.until(() => false)).toBe(false);
-  expect(world.clock.monotonic()).toBe(1000);
+  const { cluster } = startWithWorkloads(1);
+  await cluster.clock.advance(1000);
+  for (const workload of cluster.api.list(Builtin.Deployment).items)
+    expect(getCondition(workload, 'Available')?.['status']).toBe('True');
+  for (const workload of cluster.api.list(Builtin.Job).items)
+    expect(getCondition(workload, 'Complete')?.['status']).toBe('True');
+  for (const workload of cluster.api.list(Builtin.StatefulSet).items)
+    expect(workload['status']).toMatchObject({ readyReplicas: 1 });
+  cluster.stop();
+  expect(await cluster.clock.advanceUntil(() => false)).toBe(false);
+  expect(cluster.clock.monotonic()).toBe(1000);
 });
 
 it('does the same for the same seed, and something else for another', async () => {
   const runs = await Promise.all(
     [7, 7, 8].map(async (seed) => {
-      const { world, events } = bringUp(seed);
-      await world.clock.advance(1000);
+      const { cluster, events } = startWithWorkloads(seed);
+      await cluster.clock.advance(1000);
       return events;
     }),
   );
@@ -45,32 +57,32 @@ it('does the same for the same seed, and something else for another', async () =
 });
 
 it('takes seconds where it should look real', async () => {
-  const world = testWorld({ delays: 'real-looking' });
-  world.api.create(Builtin.Job, job('slow'));
-  const took = async () => {
+  const cluster = createTestCluster({ delays: 'real-looking' });
+  cluster.api.create(Builtin.Job, buildJob('slow'));
+  const completionTimeMs = async () => {
     const isDone = () =>
-      conditionOf(world.api.get(Builtin.Job, { name: 'slow', namespace: 'default' }), 'Complete') !== undefined;
-    await world.clock.until(isDone);
-    return world.clock.monotonic();
+      getCondition(cluster.api.get(Builtin.Job, { name: 'slow', namespace: 'default' }), 'Complete') !== undefined;
+    await cluster.clock.advanceUntil(isDone);
+    return cluster.clock.monotonic();
   };
-  expect(await took()).toBeGreaterThan(2000);
-  expect(await took()).toBeLessThan(6000);
+  expect(await completionTimeMs()).toBeGreaterThan(2000);
+  expect(await completionTimeMs()).toBeLessThan(6000);
 });
 
 it('lets Pods do what it is told, the newest rule first', async () => {
-  const world = testWorld({ behaviour: () => ({ exitCode: 1 }) });
-  const undo = world.behave((pod) => pod.metadata.labels?.['app'] === 'good', { exitCode: 0 });
-  for (const name of ['good', 'bad']) world.api.create(Builtin.Job, job(name, { backoffLimit: 0 }));
-  await world.clock.advance(1000);
+  const cluster = createTestCluster({ behavior: () => ({ exitCode: 1 }) });
+  const undo = cluster.overridePodBehavior((pod) => pod.metadata.labels?.['app'] === 'good', { exitCode: 0 });
+  for (const name of ['good', 'bad']) cluster.api.create(Builtin.Job, buildJob(name, { backoffLimit: 0 }));
+  await cluster.clock.advance(1000);
   undo();
-  world.api.create(Builtin.Job, {
-    ...job('good', { backoffLimit: 0 }),
+  cluster.api.create(Builtin.Job, {
+    ...buildJob('good', { backoffLimit: 0 }),
     metadata: { name: 'later', namespace: 'default' },
   });
-  await world.clock.advance(1000);
-  const ends = ['good', 'bad', 'later'].map((name) => {
-    const found = world.api.get(Builtin.Job, { name, namespace: 'default' });
-    return conditionOf(found, 'Complete')?.['type'] ?? conditionOf(found, 'Failed')?.['type'];
+  await cluster.clock.advance(1000);
+  const results = ['good', 'bad', 'later'].map((name) => {
+    const finishedJob = cluster.api.get(Builtin.Job, { name, namespace: 'default' });
+    return getCondition(finishedJob, 'Complete')?.['type'] ?? getCondition(finishedJob, 'Failed')?.['type'];
   });
-  expect(ends).toEqual(['Complete', 'Failed', 'Failed']);
+  expect(results).toEqual(['Complete', 'Failed', 'Failed']);
 });

@@ -1,35 +1,36 @@
 import { z } from 'zod';
-import { remedies } from '../machines/engine/status/remedies.ts';
-import type { Ref } from './cause.ts';
-import type { Summary } from './instances.ts';
+import { runbookByReason } from '../machines/engine/status/remedies.ts';
+import type { ResourceRef } from './cause.ts';
+import type { ResourceSummary } from './instances.ts';
 
 /** What to do, for one resource. */
-export const Advice = z.object({
+export const SuggestedAction = z.object({
   description: z.string().describe('Suggested action'),
   commands: z.array(z.string()).describe('Commands that help to diagnose or fix the problem'),
 });
-export type Advice = z.infer<typeof Advice>;
+export type SuggestedAction = z.infer<typeof SuggestedAction>;
 
 /** For the reason that a resource gives; undefined where nobody can do anything. `container` is the one in trouble. */
-export function adviceFor(
-  { kind, namespace, name, cause, owner }: Pick<Summary, 'kind' | 'namespace' | 'name' | 'cause' | 'owner'>,
+export function buildSuggestedAction(
+  { kind, namespace, name, cause, owner }: Pick<ResourceSummary, 'kind' | 'namespace' | 'name' | 'cause' | 'owner'>,
   { container, operator = 'openstack-operator' }: { container?: string | undefined; operator?: string } = {},
-): Advice | undefined {
-  const remedy = cause === undefined ? undefined : remedies[cause.reason];
-  if (cause === undefined || remedy === undefined) return undefined;
-  const words: Readonly<Record<string, string>> = {
+): SuggestedAction | undefined {
+  const runbookEntry = cause === undefined ? undefined : runbookByReason[cause.reason];
+  if (cause === undefined || runbookEntry === undefined) return undefined;
+  const placeholders: Readonly<Record<string, string>> = {
     $NS: namespace,
-    $OBJECT: pathOf(cause),
+    $OBJECT: toKubectlRef(cause),
     $CONTAINER: container === undefined ? '--all-containers --ignore-errors' : `-c ${container}`,
-    $RESOURCE: pathOf({ kind, name }),
-    $SPEC: pathOf(owner ?? { kind, name }),
+    $RESOURCE: toKubectlRef({ kind, name }),
+    $SPEC: toKubectlRef(owner ?? { kind, name }),
     $OPERATOR: operator,
   };
-  const fill = (command: string): string => command.replaceAll(/\$[A-Z]+/g, (word) => words[word] ?? word);
-  return { description: remedy.about, commands: remedy.commands.map(fill) };
+  const expandPlaceholders = (command: string): string =>
+    command.replaceAll(/\$[A-Z]+/g, (placeholder) => placeholders[placeholder] ?? placeholder);
+  return { description: runbookEntry.description, commands: runbookEntry.commands.map(expandPlaceholders) };
 }
 
 /** As kubectl takes it. */
-function pathOf({ kind, name }: Ref): string {
+function toKubectlRef({ kind, name }: ResourceRef): string {
   return `${kind.toLowerCase()}/${name}`;
 }

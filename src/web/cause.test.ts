@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { causeOf } from './cause.ts';
-import type { Summary } from './instances.ts';
+import { findRootCause } from './cause.ts';
+import type { ResourceSummary } from './instances.ts';
 
 describe('causeOf', () => {
   /** `held`: what its status names as data, and why. */
-  const summary = (key: string, held?: string, reason = 'DependencyNotReady'): Summary => {
+  const summary = (key: string, blockedBy?: string, reason = 'DependencyNotReady'): ResourceSummary => {
     const [kind = '', name = ''] = key.split('/');
-    const [ofKind = '', ofName = ''] = held?.split('/') ?? [];
-    const isReady = held === undefined;
+    const [blockerKind = '', blockerName = ''] = blockedBy?.split('/') ?? [];
+    const isReady = blockedBy === undefined;
     return {
       kind,
       name,
@@ -21,8 +21,8 @@ describe('causeOf', () => {
       ...(isReady
         ? {}
         : {
-            waitingFor: `${held} is what it waits for`,
-            cause: { kind: ofKind, name: ofName, reason, since: '2026-01-01T00:00:00Z', needs: 'Dependency' },
+            waitingFor: `${blockedBy} is what it waits for`,
+            cause: { kind: blockerKind, name: blockerName, reason, since: '2026-01-01T00:00:00Z', needs: 'Dependency' },
           }),
       stalled: false,
       paused: false,
@@ -31,7 +31,7 @@ describe('causeOf', () => {
       observedGeneration: 1,
     };
   };
-  const { cause: _, ...old } = summary('Glance/old', 'Keystone/k');
+  const { cause: _, ...withoutCause } = summary('Glance/old', 'Keystone/k');
   const all = [
     summary('Nova/n', 'Placement/p'),
     summary('Placement/p', 'Keystone/k'),
@@ -43,13 +43,14 @@ describe('causeOf', () => {
     summary('Glance/lost', 'MariaDB/none'),
     summary('RabbitMQ/r', 'RabbitMQ/r', 'InvalidSpec'),
     summary('Nova/r', 'RabbitMQ/r'),
-    old,
+    withoutCause,
   ];
-  const of = (key: string) => all.find((one) => `${one.kind}/${one.name}` === key);
-  const cause = (key: string) => causeOf(of(key) as Summary, ({ kind, name }) => of(`${kind}/${name}`));
+  const findByKey = (key: string) => all.find((candidate) => `${candidate.kind}/${candidate.name}` === key);
+  const rootCauseOf = (key: string) =>
+    findRootCause(findByKey(key) as ResourceSummary, ({ kind, name }) => findByKey(`${kind}/${name}`));
 
   it('follows resources to the last one, and says what that one says', () => {
-    expect(cause('Nova/n')).toEqual({
+    expect(rootCauseOf('Nova/n')).toEqual({
       through: [
         { kind: 'Placement', name: 'p' },
         { kind: 'Keystone', name: 'k' },
@@ -64,20 +65,20 @@ describe('causeOf', () => {
   });
 
   it('names no object where the last one decides by itself', () => {
-    expect(cause('Nova/r')).toMatchObject({ through: [{ kind: 'RabbitMQ', name: 'r' }], reason: 'InvalidSpec' });
-    expect(cause('Nova/r')).not.toHaveProperty('object');
+    expect(rootCauseOf('Nova/r')).toMatchObject({ through: [{ kind: 'RabbitMQ', name: 'r' }], reason: 'InvalidSpec' });
+    expect(rootCauseOf('Nova/r')).not.toHaveProperty('object');
   });
 
   it.each(['Keystone/k', 'Memcached/m', 'Glance/lost'])('has nothing to add to what %s says itself', (key) => {
-    expect(cause(key)).toBeUndefined();
+    expect(rootCauseOf(key)).toBeUndefined();
   });
 
   it('reads nothing out of the message of a status that has no cause', () =>
-    expect(cause('Glance/old')).toBeUndefined());
+    expect(rootCauseOf('Glance/old')).toBeUndefined());
 
-  it('goes to no resource that is Ready by now', () => expect(cause('Glance/late')).toBeUndefined());
+  it('goes to no resource that is Ready by now', () => expect(rootCauseOf('Glance/late')).toBeUndefined());
 
   it('ends where resources wait for each other', () => {
-    expect(cause('Glance/a')?.through).toEqual([{ kind: 'Neutron', name: 'b' }]);
+    expect(rootCauseOf('Glance/a')?.through).toEqual([{ kind: 'Neutron', name: 'b' }]);
   });
 });

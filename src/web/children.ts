@@ -1,18 +1,18 @@
 import { z } from 'zod';
 import type { KubeObject } from '../kube/object.ts';
-import type { Kind } from '../machines/engine/kind.ts';
-import { messageOf, summaryOf } from './instances.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { getStatusMessage, summarizeResource } from './instances.ts';
 import { healthValues } from './health.ts';
 
-export const Child = z.object({
+export const ChildSummary = z.object({
   kind: z.string(),
   name: z.string(),
   health: z.enum(healthValues),
   message: z.string().optional().describe('Summary of the status. Absent for kinds that report none.'),
 });
-export type Child = z.infer<typeof Child>;
+export type ChildSummary = z.infer<typeof ChildSummary>;
 
-interface Status {
+interface ChildStatus {
   readonly phase?: string;
   readonly reason?: string;
   readonly message?: string;
@@ -38,40 +38,43 @@ interface ContainerStatus {
 }
 
 /** A child in a line: of a Pod the reason its container gives, of a Job how its runs went, of a resource its status. Pure. */
-export function childOf(object: KubeObject, kinds: readonly Kind[]): Child {
-  const status = (object['status'] ?? {}) as Status;
+export function summarizeChild(object: KubeObject, kinds: readonly KindDefinition[]): ChildSummary {
+  const status = (object['status'] ?? {}) as ChildStatus;
   const { kind, metadata } = object;
-  const ours = kinds.find(({ declaration }) => declaration.kind === kind);
-  if (ours !== undefined) {
-    const summary = summaryOf(ours, object);
-    return { kind, name: metadata.name, health: summary.health, message: messageOf(summary) };
+  const definition = kinds.find(({ declaration }) => declaration.kind === kind);
+  if (definition !== undefined) {
+    const summary = summarizeResource(definition, object);
+    return { kind, name: metadata.name, health: summary.health, message: getStatusMessage(summary) };
   }
-  const said =
-    metadata.deletionTimestamp === undefined ? sayings[kind]?.(status, object) : (['active', 'Terminating'] as const);
-  if (said === undefined) return { kind, name: metadata.name, health: 'done' };
-  const [health, message] = said;
+  const result =
+    metadata.deletionTimestamp === undefined
+      ? summarizersByKind[kind]?.(status, object)
+      : (['active', 'Terminating'] as const);
+  if (result === undefined) return { kind, name: metadata.name, health: 'done' };
+  const [health, message] = result;
   return { kind, name: metadata.name, health, message };
 }
 
 /** The container of a Pod that is in trouble: the first that waits, has failed, or does not answer. */
-export function troubledContainer(pod: KubeObject): string | undefined {
-  const { initContainerStatuses = [], containerStatuses = [] } = (pod['status'] ?? {}) as Status;
-  const isIll = ({ state = {} }: ContainerStatus): boolean =>
-    (state.terminated?.exitCode ?? 0) !== 0 || (state.waiting !== undefined && !begins.has(state.waiting.reason ?? ''));
-  const found = [...initContainerStatuses, ...containerStatuses].find(isIll);
+export function findFailingContainer(pod: KubeObject): string | undefined {
+  const { initContainerStatuses = [], containerStatuses = [] } = (pod['status'] ?? {}) as ChildStatus;
+  const isFailing = ({ state = {} }: ContainerStatus): boolean =>
+    (state.terminated?.exitCode ?? 0) !== 0 ||
+    (state.waiting !== undefined && !startupWaitReasons.has(state.waiting.reason ?? ''));
+  const found = [...initContainerStatuses, ...containerStatuses].find(isFailing);
   return (found ?? containerStatuses.find(({ ready }) => ready === false))?.name;
 }
 
 /** What a container waits for as it begins. */
-const begins = new Set(['PodInitializing', 'ContainerCreating']);
+const startupWaitReasons = new Set(['PodInitializing', 'ContainerCreating']);
 
-type Saying = readonly [Child['health'], string];
+type HealthAndMessage = readonly [ChildSummary['health'], string];
 
-const sayings: Readonly<Record<string, (status: Status, object: KubeObject) => Saying>> = {
+const summarizersByKind: Readonly<Record<string, (status: ChildStatus, object: KubeObject) => HealthAndMessage>> = {
   Pod: (status) => {
     for (const container of [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])]) {
       const { waiting, terminated } = container.state ?? {};
-      if (waiting?.reason !== undefined && !begins.has(waiting.reason))
+      if (waiting?.reason !== undefined && !startupWaitReasons.has(waiting.reason))
         return [
           'failed',
           `Container ${container.name} is waiting: ${waiting.reason}${waiting.message === undefined ? '' : `: ${waiting.message}`}`,
@@ -99,18 +102,18 @@ const sayings: Readonly<Record<string, (status: Status, object: KubeObject) => S
     if ((status.succeeded ?? 0) > 0) return ['done', 'Succeeded'];
     return ['active', status.active === undefined ? 'Not started' : 'Running'];
   },
-  Deployment: replicas('availableReplicas', 'available'),
-  StatefulSet: replicas('readyReplicas', 'ready'),
+  Deployment: replicaSummarizer('availableReplicas', 'available'),
+  StatefulSet: replicaSummarizer('readyReplicas', 'ready'),
   PersistentVolumeClaim: ({ phase = 'Pending' }) => [
     phase === 'Bound' ? 'done' : phase === 'Lost' ? 'failed' : 'active',
     phase,
   ],
 };
 
-function replicas(field: 'availableReplicas' | 'readyReplicas', word: string) {
-  return (status: Status, object: KubeObject): Saying => {
-    const wanted = (object['spec'] as { replicas?: number } | undefined)?.replicas ?? 1;
-    const there = status[field] ?? 0;
-    return [there >= wanted ? 'done' : 'active', `${there} of ${wanted} replicas ${word}`];
+function replicaSummarizer(field: 'availableReplicas' | 'readyReplicas', adjective: string) {
+  return (status: ChildStatus, object: KubeObject): HealthAndMessage => {
+    const desired = (object['spec'] as { replicas?: number } | undefined)?.replicas ?? 1;
+    const actual = status[field] ?? 0;
+    return [actual >= desired ? 'done' : 'active', `${actual} of ${desired} replicas ${adjective}`];
   };
 }

@@ -1,65 +1,75 @@
 import type { Request } from 'express';
 import type { KubeObject } from '../kube/object.ts';
-import type { Kind } from '../machines/engine/kind.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
 import type { OperatorView } from '../runtime/serving/view.ts';
-import { hiddenFrom, type Access, type DryRun, type Reader } from './access/access.ts';
-import type { Turns } from './access/turns.ts';
-import { Problem } from './api/problem.ts';
-import type { Geometry } from './diagram/geometry.ts';
-import type { Coverage } from './diagrams.ts';
-import { matches, sorted, summaryOf, type Filter, type Summary } from './instances.ts';
-import type { Stream } from './stream.ts';
+import { findForbiddenKinds, type RequestAuthenticator, type DryRunPatch, type Authorizer } from './access/access.ts';
+import type { ConcurrencyLimiter } from './access/turns.ts';
+import { HttpProblemError } from './api/problem.ts';
+import type { DiagramLayout } from './diagram/geometry.ts';
+import type { TransitionCoverage } from './diagrams.ts';
+import {
+  matchesFilter,
+  sortSummaries,
+  summarizeResource,
+  type ResourceFilter,
+  type ResourceSummary,
+} from './instances.ts';
+import type { ResourceChangeStream } from './stream.ts';
 
 /** What pages and API answer from. */
 export interface WebContext {
   readonly view: OperatorView;
-  readonly diagrams: ReadonlyMap<string, Geometry>;
-  readonly coverage: ReadonlyMap<string, Coverage>;
-  readonly stream: Stream;
-  readonly access: Access;
-  readonly turns: Turns;
-  readonly dryRunFor: (request: Request) => DryRun;
+  readonly diagrams: ReadonlyMap<string, DiagramLayout>;
+  readonly coverage: ReadonlyMap<string, TransitionCoverage>;
+  readonly stream: ResourceChangeStream;
+  readonly authenticate: RequestAuthenticator;
+  readonly limiter: ConcurrencyLimiter;
+  readonly dryRunFor: (request: Request) => DryRunPatch;
 }
 
-export interface Machine {
-  readonly kind: Kind;
-  readonly geometry: Geometry;
+export interface KindWithDiagram {
+  readonly kind: KindDefinition;
+  readonly geometry: DiagramLayout;
 }
 
 /** The machine of a kind by its name or plural, in any case. */
-export function machineIn({ view, diagrams }: WebContext, name: string): Machine {
-  const wanted = name.toLowerCase();
+export function requireStateMachine({ view, diagrams }: WebContext, name: string): KindWithDiagram {
+  const lowercaseName = name.toLowerCase();
   const kind = view.kinds.find(({ declaration }) =>
-    [declaration.kind.toLowerCase(), declaration.plural].includes(wanted),
+    [declaration.kind.toLowerCase(), declaration.plural].includes(lowercaseName),
   );
   const geometry = kind && diagrams.get(kind.declaration.kind);
   if (kind === undefined || geometry === undefined) {
     const known = view.kinds.map(({ declaration }) => declaration.kind).join(', ');
-    throw new Problem(404, 'State machine not found', `Unknown kind '${name}'. Valid kinds: ${known}.`);
+    throw new HttpProblemError(404, 'State machine not found', `Unknown kind '${name}'. Valid kinds: ${known}.`);
   }
   return { kind, geometry };
 }
 
-export function instanceIn(
+export function requireVisibleResource(
   context: WebContext,
-  reader: Reader,
-  { kind: name, namespace, name: instance }: { kind: string; namespace: string; name: string },
-): Machine & { cr: KubeObject; summary: Summary } {
-  const machine = machineIn(context, name);
-  const cr = reader.sees(machine.kind.declaration.kind, namespace)
-    ? context.view.find(machine.kind, { namespace, name: instance })
+  authorizer: Authorizer,
+  { kind: name, namespace, name: resourceName }: { kind: string; namespace: string; name: string },
+): KindWithDiagram & { cr: KubeObject; summary: ResourceSummary } {
+  const machine = requireStateMachine(context, name);
+  const cr = authorizer.canView(machine.kind.declaration.kind, namespace)
+    ? context.view.find(machine.kind, { namespace, name: resourceName })
     : undefined;
   if (cr === undefined)
-    throw new Problem(
+    throw new HttpProblemError(
       404,
       'Resource not found',
-      `${machine.kind.declaration.kind} ${namespace}/${instance} does not exist, or you do not have permission to list it.`,
+      `${machine.kind.declaration.kind} ${namespace}/${resourceName} does not exist, or you do not have permission to list it.`,
     );
-  return { ...machine, cr, summary: summaryOf(machine.kind, cr, context.view.now()) };
+  return { ...machine, cr, summary: summarizeResource(machine.kind, cr, context.view.now()) };
 }
 
 /** All that the reader may see and the filter lets through, in order. */
-export function summaries({ view }: WebContext, reader: Reader, filter: Filter = {}): Summary[] {
+export function listVisibleSummaries(
+  { view }: WebContext,
+  authorizer: Authorizer,
+  filter: ResourceFilter = {},
+): ResourceSummary[] {
   const found = view.kinds
     .filter(
       ({ declaration: { kind } }) => filter.kind === undefined || kind.toLowerCase() === filter.kind.toLowerCase(),
@@ -67,32 +77,34 @@ export function summaries({ view }: WebContext, reader: Reader, filter: Filter =
     .flatMap((kind) =>
       view
         .all(kind)
-        .filter(({ metadata }) => reader.sees(kind.declaration.kind, metadata.namespace ?? ''))
-        .map((cr) => summaryOf(kind, cr, view.now())),
+        .filter(({ metadata }) => authorizer.canView(kind.declaration.kind, metadata.namespace ?? ''))
+        .map((cr) => summarizeResource(kind, cr, view.now())),
     );
-  return sorted(
+  return sortSummaries(
     view.kinds,
-    found.filter((summary) => matches(summary, filter)),
+    found.filter((summary) => matchesFilter(summary, filter)),
   );
 }
 
 /** What belongs to a resource, without what the reader may not list; of what is not ours it is told what that is. */
-export async function childrenOf(
+export async function listVisibleChildren(
   { view }: WebContext,
-  reader: Reader,
-  kind: Kind,
+  authorizer: Authorizer,
+  kind: KindDefinition,
   cr: KubeObject,
 ): Promise<{ readonly shown: readonly KubeObject[]; readonly hidden: readonly string[] }> {
   const { namespace = '' } = cr.metadata;
-  const isOurs = (name: string): boolean => view.kinds.some(({ declaration }) => declaration.kind === name);
-  const children = view.children(kind, cr).filter((child) => !isOurs(child.kind) || reader.sees(child.kind, namespace));
-  const others = children.map((child) => child.kind).filter((name) => !isOurs(name));
-  const hidden = await hiddenFrom(reader, others, namespace);
+  const isCustomKind = (name: string): boolean => view.kinds.some(({ declaration }) => declaration.kind === name);
+  const children = view
+    .managedResources(kind, cr)
+    .filter((child) => !isCustomKind(child.kind) || authorizer.canView(child.kind, namespace));
+  const builtinKinds = children.map((child) => child.kind).filter((name) => !isCustomKind(name));
+  const hidden = await findForbiddenKinds(authorizer, builtinKinds, namespace);
   return { shown: children.filter((child) => !hidden.includes(child.kind)), hidden };
 }
 
 /** Ends with the connection, so that nobody works for who has gone. */
-export function signalOf(request: Request): AbortSignal {
+export function abortSignalForRequest(request: Request): AbortSignal {
   const controller = new AbortController();
   request.on('close', () => {
     if (!request.complete || request.destroyed) controller.abort();

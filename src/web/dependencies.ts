@@ -1,15 +1,15 @@
 import { z } from 'zod';
-import { parse } from '../runtime/loop/world.ts';
-import type { Reader } from './access/access.ts';
+import { parseCustomResource } from '../runtime/loop/world.ts';
+import type { Authorizer } from './access/access.ts';
 import type { WebContext } from './context.ts';
-import { Summary, summaryOf, waitsFor } from './instances.ts';
-import { keyFor } from './keys.ts';
-import { isMadeBy, kindsIn } from './made.ts';
+import { ResourceSummary, summarizeResource, isBlockedBy } from './instances.ts';
+import { formatResourceKey } from './keys.ts';
+import { isControlledBy, getOwnedCustomKinds } from './made.ts';
 
 /** Who uses whom, or is made of whom; `waits` where that is what it waits for right now. */
-export const Dependencies = z.object({
+export const DependencyGraph = z.object({
   resources: z.array(
-    Summary.extend({
+    ResourceSummary.extend({
       depth: z.int().describe('Depth in the dependency graph. 0 means that the kind has no dependencies.'),
     }),
   ),
@@ -23,59 +23,74 @@ export const Dependencies = z.object({
     }),
   ),
 });
-export type Dependencies = z.infer<typeof Dependencies>;
+export type DependencyGraph = z.infer<typeof DependencyGraph>;
 
-export function dependenciesOf({ view }: WebContext, reader: Reader, namespace?: string): Dependencies {
+export function buildDependencyGraph(
+  { view }: WebContext,
+  authorizer: Authorizer,
+  namespace?: string,
+): DependencyGraph {
   const depths = new Map<string, number>();
   const depthOf = (kind: string): number => {
-    const known = depths.get(kind);
-    if (known !== undefined) return known;
+    const cached = depths.get(kind);
+    if (cached !== undefined) return cached;
     depths.set(kind, 0);
-    const found = view.kinds.find(({ declaration }) => declaration.kind === kind);
-    const below = [
-      ...Object.values(found?.plan.uses ?? {}).map((use) => use.kind),
-      ...(found === undefined ? [] : kindsIn(found)),
+    const definition = view.kinds.find(({ declaration }) => declaration.kind === kind);
+    const dependencyKinds = [
+      ...Object.values(definition?.plan.dependencies ?? {}).map((dependency) => dependency.kind),
+      ...(definition === undefined ? [] : getOwnedCustomKinds(definition)),
     ];
-    const depth = Math.max(0, ...below.map((other) => depthOf(other) + 1));
+    const depth = Math.max(0, ...dependencyKinds.map((other) => depthOf(other) + 1));
     depths.set(kind, depth);
     return depth;
   };
-  const instances: Dependencies['resources'] = [];
-  const uses: Dependencies['uses'] = [];
+  const nodes: DependencyGraph['resources'] = [];
+  const uses: DependencyGraph['uses'] = [];
   for (const kind of view.kinds) {
     for (const cr of view.all(kind)) {
-      const at = cr.metadata.namespace ?? '';
-      if (!reader.sees(kind.declaration.kind, at) || (namespace !== undefined && at !== namespace)) continue;
-      const summary = summaryOf(kind, cr, view.now());
-      instances.push({ ...summary, depth: depthOf(kind.declaration.kind) });
-      for (const made of kindsIn(kind).length === 0 ? [] : view.children(kind, cr)) {
-        const { kind: of, metadata } = made;
-        if (!isMadeBy(made, cr) || !kindsIn(kind).includes(of) || !reader.sees(of, at)) continue;
-        const to = keyFor({ kind: of, namespace: at, name: metadata.name });
+      const crNamespace = cr.metadata.namespace ?? '';
+      if (
+        !authorizer.canView(kind.declaration.kind, crNamespace) ||
+        (namespace !== undefined && crNamespace !== namespace)
+      )
+        continue;
+      const summary = summarizeResource(kind, cr, view.now());
+      nodes.push({ ...summary, depth: depthOf(kind.declaration.kind) });
+      for (const child of getOwnedCustomKinds(kind).length === 0 ? [] : view.managedResources(kind, cr)) {
+        const { kind: childKind, metadata } = child;
+        if (
+          !isControlledBy(child, cr) ||
+          !getOwnedCustomKinds(kind).includes(childKind) ||
+          !authorizer.canView(childKind, crNamespace)
+        )
+          continue;
+        const to = formatResourceKey({ kind: childKind, namespace: crNamespace, name: metadata.name });
         uses.push({
-          from: keyFor(summary),
+          from: formatResourceKey(summary),
           to,
-          waits: waitsFor(summary, { kind: of, name: metadata.name }),
+          waits: isBlockedBy(summary, { kind: childKind, name: metadata.name }),
           exists: true,
           owned: true,
         });
       }
-      const parsed = parse(kind, cr);
+      const parsed = parseCustomResource(kind, cr);
       if (typeof parsed === 'string') continue;
-      for (const use of Object.values(kind.plan.uses ?? {})) {
-        if (!reader.sees(use.kind, at)) continue;
-        const name = use.ref(parsed.spec);
+      for (const dependency of Object.values(kind.plan.dependencies ?? {})) {
+        if (!authorizer.canView(dependency.kind, crNamespace)) continue;
+        const name = dependency.ref(parsed.spec);
         if (name === undefined) continue;
-        const type = view.kinds.find(({ declaration }) => declaration.kind === use.kind);
+        const dependencyDefinition = view.kinds.find(({ declaration }) => declaration.kind === dependency.kind);
         uses.push({
-          from: keyFor(summary),
-          to: keyFor({ kind: use.kind, namespace: at, name }),
-          waits: waitsFor(summary, { kind: use.kind, name }),
-          exists: type !== undefined && view.find(type, { namespace: at, name }) !== undefined,
+          from: formatResourceKey(summary),
+          to: formatResourceKey({ kind: dependency.kind, namespace: crNamespace, name }),
+          waits: isBlockedBy(summary, { kind: dependency.kind, name }),
+          exists:
+            dependencyDefinition !== undefined &&
+            view.find(dependencyDefinition, { namespace: crNamespace, name }) !== undefined,
           owned: false,
         });
       }
     }
   }
-  return { resources: instances, uses };
+  return { resources: nodes, uses };
 }

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import type { Event } from '../runtime/loop/events.ts';
+import type { KubeEvent } from '../runtime/loop/events.ts';
 
 /** An Event of events.k8s.io/v1 in a line. */
-export const Told = z.object({
+export const EventSummary = z.object({
   at: z.string().describe('Time of the most recent occurrence'),
   type: z.enum(['Normal', 'Warning']),
   reason: z.string(),
@@ -11,12 +11,12 @@ export const Told = z.object({
   count: z.int().describe('Number of occurrences'),
   source: z.string().describe('Component that reported the Event'),
 });
-export type Told = z.infer<typeof Told>;
+export type EventSummary = z.infer<typeof EventSummary>;
 
 /** The newest first. Pure. */
-export function toldIn(events: readonly Event[]): Told[] {
+export function summarizeEvents(events: readonly KubeEvent[]): EventSummary[] {
   return events
-    .map((event): Told => {
+    .map((event): EventSummary => {
       const { regarding, series, metadata } = event;
       return {
         at:

@@ -1,8 +1,8 @@
 /** The health values of a resource. Each has its own icon, label and border, so the UI does not rely on color alone. */
 export const healthValues = ['active', 'done', 'waiting', 'failed', 'actionRequired', 'unknown', 'paused'] as const;
-export type Health = (typeof healthValues)[number];
+export type ResourceHealth = (typeof healthValues)[number];
 
-export const glyphs: Readonly<Record<Health, string>> = {
+export const healthGlyphs: Readonly<Record<ResourceHealth, string>> = {
   active: '▶',
   done: '✓',
   waiting: '◷',
@@ -12,7 +12,7 @@ export const glyphs: Readonly<Record<Health, string>> = {
   paused: '⏸',
 };
 
-export const words: Readonly<Record<Health, string>> = {
+export const healthLabels: Readonly<Record<ResourceHealth, string>> = {
   active: 'in progress',
   done: 'Ready',
   waiting: 'waiting',
@@ -29,6 +29,6 @@ const progressLabels: Readonly<Record<string, string>> = {
 };
 
 /** The text that the web UI shows for the progress of a step. */
-export function progressLabel(progress: string): string {
+export function stepProgressLabel(progress: string): string {
   return progressLabels[progress] ?? progress;
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { html, raw } from './html.ts';
+import { html, unescapedHtml } from './html.ts';
 
 describe('html', () => {
   it.each([
@@ -18,7 +18,7 @@ describe('html', () => {
     const items = ['<', 2].map((item) => html`<li>${item}</li>`);
     expect(
       html`<ul>
-        ${items}${undefined}${false}${raw('<hr>')}
+        ${items}${undefined}${false}${unescapedHtml('<hr>')}
       </ul>`.text.replaceAll(/\s/g, ''),
     ).toBe('<ul><li>&lt;</li><li>2</li><hr></ul>');
   });

@@ -3,24 +3,26 @@ export interface Html {
   readonly text: string;
 }
 
-type Part = string | number | Html | undefined | false | readonly Part[];
+type Interpolation = string | number | Html | undefined | false | readonly Interpolation[];
 
 /** Markup from a template: whatever is put in is text and gets escaped, unless it is markup itself. */
-export function html(strings: TemplateStringsArray, ...parts: readonly Part[]): Html {
+export function html(strings: TemplateStringsArray, ...parts: readonly Interpolation[]): Html {
   return {
-    text: strings.map((string, index) => string + (index < parts.length ? rendered(parts[index]) : '')).join(''),
+    text: strings
+      .map((string, index) => string + (index < parts.length ? renderInterpolation(parts[index]) : ''))
+      .join(''),
   };
 }
 
 /** Text of our own that is markup already, such as a style sheet or a picture. */
-export function raw(text: string): Html {
+export function unescapedHtml(text: string): Html {
   return { text };
 }
 
-function rendered(part: Part): string {
+function renderInterpolation(part: Interpolation): string {
   if (part === undefined || part === false) return '';
-  if (typeof part === 'string' || typeof part === 'number') return escaped(String(part));
-  return 'text' in part ? part.text : part.map(rendered).join('');
+  if (typeof part === 'string' || typeof part === 'number') return escapeHtml(String(part));
+  return 'text' in part ? part.text : part.map(renderInterpolation).join('');
 }
 
 const entities: Readonly<Record<string, string>> = {
@@ -32,7 +34,7 @@ const entities: Readonly<Record<string, string>> = {
 };
 
 /** Safe in an element and between quotes; what no document may hold, or shows it in another order, is shown as �. */
-function escaped(text: string): string {
+function escapeHtml(text: string): string {
   return text
     .toWellFormed()
     .replaceAll(/[&<>"']/g, (character) => entities[character] ?? '')

@@ -1,13 +1,20 @@
 import { describe, expect, it } from 'vitest';
-import type { Kind } from '../machines/engine/kind.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
 import { kinds } from '../machines/index.ts';
-import { matches, page, messageOf, sorted, summaryOf, type Summary } from './instances.ts';
-import { keyFor } from './keys.ts';
+import {
+  matchesFilter,
+  paginateSummaries,
+  getStatusMessage,
+  sortSummaries,
+  summarizeResource,
+  type ResourceSummary,
+} from './instances.ts';
+import { formatResourceKey } from './keys.ts';
 
-const keystone = kinds.find(({ declaration }) => declaration.kind === 'Keystone') as Kind;
+const keystone = kinds.find(({ declaration }) => declaration.kind === 'Keystone') as KindDefinition;
 
-function summary(status: unknown, metadata: object = {}): Summary {
-  return summaryOf(keystone, {
+function summary(status: unknown, metadata: object = {}): ResourceSummary {
+  return summarizeResource(keystone, {
     apiVersion: 'openstack.k8s.io/v1alpha1',
     kind: 'Keystone',
     metadata: { name: 'k', namespace: 'ns', generation: 2, ...metadata },
@@ -73,49 +80,52 @@ describe('summaryOf', () => {
 });
 
 describe('a status that nobody keeps up to date', () => {
-  const begun = '2026-01-01T00:00:00Z';
-  const [soon, late] = [Date.parse(begun) + 5000, Date.parse(begun) + 60_000];
-  const spoken = (status: unknown, now: number, metadata: object = {}) =>
-    summaryOf(
+  const createdAt = '2026-01-01T00:00:00Z';
+  const [soon, late] = [Date.parse(createdAt) + 5000, Date.parse(createdAt) + 60_000];
+  const summarizeAt = (status: unknown, now: number, metadata: object = {}) =>
+    summarizeResource(
       keystone,
       {
         apiVersion: 'openstack.k8s.io/v1alpha1',
         kind: 'Keystone',
-        metadata: { name: 'k', namespace: 'ns', generation: 2, creationTimestamp: begun, ...metadata },
+        metadata: { name: 'k', namespace: 'ns', generation: 2, creationTimestamp: createdAt, ...metadata },
         status,
       },
       now,
     );
-  const seen = (observedGeneration: number) => ({
+  const readyStatus = (observedGeneration: number) => ({
     observedGeneration,
     conditions: [ready('True', 'Ready')],
     machine: { ...machine, state: 'Ready' },
   });
   const managedFields = [
-    { manager: 'operator', operation: 'Update', subresource: 'status', time: begun, fieldsV1: { 'f:status': {} } },
-    { manager: 'kubectl-edit', operation: 'Update', time: begun, fieldsV1: { 'f:spec': {} } },
+    { manager: 'operator', operation: 'Update', subresource: 'status', time: createdAt, fieldsV1: { 'f:status': {} } },
+    { manager: 'kubectl-edit', operation: 'Update', time: createdAt, fieldsV1: { 'f:spec': {} } },
   ];
 
   it.each([
     ['is new', undefined, soon, 'active'],
     ['was never looked at', undefined, late, 'unknown'],
     ['has the default of the CRD alone', { observedGeneration: -1 }, late, 'unknown'],
-    ['was just changed', seen(1), soon, 'done'],
-    ['was changed, and not looked at since', seen(1), late, 'unknown'],
-    ['is as it was looked at', seen(2), late, 'done'],
+    ['was just changed', readyStatus(1), soon, 'done'],
+    ['was changed, and not looked at since', readyStatus(1), late, 'unknown'],
+    ['is as it was looked at', readyStatus(2), late, 'done'],
   ])('one that %s', (_, status, now, health) => {
-    expect(spoken(status, now, { managedFields }).health).toBe(health);
+    expect(summarizeAt(status, now, { managedFields }).health).toBe(health);
   });
 
   it('says so', () => {
-    const [changed, neverSeen] = [spoken(seen(1), late, { managedFields }), spoken(undefined, late)].map(messageOf);
-    expect(new Set([changed, neverSeen, '']).size).toBe(3);
+    const [changed, neverReconciled] = [
+      summarizeAt(readyStatus(1), late, { managedFields }),
+      summarizeAt(undefined, late),
+    ].map(getStatusMessage);
+    expect(new Set([changed, neverReconciled, '']).size).toBe(3);
   });
 });
 
 describe('lists', () => {
-  const some = ['b', 'a', 'c'].flatMap((name) =>
-    (['Keystone', 'MariaDB'] as const).map((kind): Summary => ({
+  const summaries = ['b', 'a', 'c'].flatMap((name) =>
+    (['Keystone', 'MariaDB'] as const).map((kind): ResourceSummary => ({
       ...summary(undefined, { name }),
       kind,
       waitingFor: `Job/${name}-db-sync is running`,
@@ -124,7 +134,7 @@ describe('lists', () => {
   );
 
   it('are in the order of kinds, namespace and name', () => {
-    expect(sorted(kinds, some).map(({ kind, name }) => `${kind}/${name}`)).toEqual([
+    expect(sortSummaries(kinds, summaries).map(({ kind, name }) => `${kind}/${name}`)).toEqual([
       'MariaDB/a',
       'MariaDB/b',
       'MariaDB/c',
@@ -135,16 +145,16 @@ describe('lists', () => {
   });
 
   it('come in pages that hold each one once', () => {
-    const all = sorted(kinds, some);
-    const seen: string[] = [];
-    for (let after: string | undefined, more = true; more;) {
-      const { items, next, remaining } = page(all, 4, after);
-      seen.push(...items.map(keyFor));
-      expect(remaining).toBe(all.length - seen.length);
-      more = next !== undefined;
+    const all = sortSummaries(kinds, summaries);
+    const pagedKeys: string[] = [];
+    for (let after: string | undefined, hasMore = true; hasMore;) {
+      const { items, next, remaining } = paginateSummaries(all, 4, after);
+      pagedKeys.push(...items.map(formatResourceKey));
+      expect(remaining).toBe(all.length - pagedKeys.length);
+      hasMore = next !== undefined;
       after = next;
     }
-    expect(seen).toEqual(all.map(keyFor));
+    expect(pagedKeys).toEqual(all.map(formatResourceKey));
   });
 
   it.each([
@@ -158,13 +168,13 @@ describe('lists', () => {
     [{ q: 'nothing' }, 0],
     [{ kind: 'Keystone', q: '/ns/b' }, 1],
   ] as const)('are narrowed by %j to %i', (filter, count) => {
-    expect(some.filter((one) => matches(one, filter))).toHaveLength(count);
+    expect(summaries.filter((item) => matchesFilter(item, filter))).toHaveLength(count);
   });
 
   it('finds the states inside a compound one', () => {
     const deleting = { ...summary(undefined), state: 'Deleting.Stopped' };
-    expect(matches(deleting, { state: 'Deleting' })).toBe(true);
-    expect(matches(deleting, { state: 'Deleting.Stopped' })).toBe(true);
-    expect(matches(deleting, { state: 'Del' })).toBe(false);
+    expect(matchesFilter(deleting, { state: 'Deleting' })).toBe(true);
+    expect(matchesFilter(deleting, { state: 'Deleting.Stopped' })).toBe(true);
+    expect(matchesFilter(deleting, { state: 'Del' })).toBe(false);
   });
 });

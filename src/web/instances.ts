@@ -1,16 +1,16 @@
 import { z } from 'zod';
 import type { KubeObject } from '../kube/object.ts';
 import { Annotation } from '../machines/engine/annotations.ts';
-import type { Kind } from '../machines/engine/kind.ts';
-import { controllerOf } from '../machines/engine/ownership.ts';
-import { needs, type Needs } from '../machines/engine/status/needs.ts';
-import { storedStatus } from '../machines/engine/status/stored.ts';
-import { lastChange } from './past/changes.ts';
-import { keyFor } from './keys.ts';
-import { healthValues, type Health } from './health.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { getControllerRef } from '../machines/engine/ownership.ts';
+import { blockerCategories, type BlockerCategory } from '../machines/engine/status/needs.ts';
+import { readStoredStatus } from '../machines/engine/status/stored.ts';
+import { findLastSpecWrite } from './past/changes.ts';
+import { formatResourceKey } from './keys.ts';
+import { healthValues, type ResourceHealth } from './health.ts';
 
 /** A resource in a line, from its status alone: what `kubectl get` could say. */
-export const Summary = z.object({
+export const ResourceSummary = z.object({
   kind: z.string(),
   namespace: z.string(),
   name: z.string(),
@@ -32,7 +32,13 @@ export const Summary = z.object({
     .optional()
     .describe('Message that names the object that blocks the resource and describes the problem'),
   cause: z
-    .object({ kind: z.string(), name: z.string(), reason: z.string(), since: z.string(), needs: z.enum(needs) })
+    .object({
+      kind: z.string(),
+      name: z.string(),
+      reason: z.string(),
+      since: z.string(),
+      needs: z.enum(blockerCategories),
+    })
     .optional()
     .describe('Machine-readable form of waitingFor'),
   stalled: z.boolean().describe('Whether manual intervention is required'),
@@ -47,39 +53,40 @@ export const Summary = z.object({
     .optional()
     .describe('Resource that created this one and controls its spec'),
 });
-export type Summary = z.infer<typeof Summary>;
+export type ResourceSummary = z.infer<typeof ResourceSummary>;
 
 /**
  * Where a resource stands. Pure; works for any status, also one that is missing or spoilt. With the time it doubts a status
  * that no operator has brought up to date.
  */
-export function summaryOf(kind: Kind, cr: KubeObject, now?: number): Summary {
-  const status = storedStatus(cr);
+export function summarizeResource(kind: KindDefinition, cr: KubeObject, now?: number): ResourceSummary {
+  const status = readStoredStatus(cr);
   const { metadata } = cr;
-  const conditions = status?.conditions ?? conditionsOf(cr);
-  const stored = conditions.find(({ type }) => type === 'Ready');
+  const conditions = status?.conditions ?? readRawConditions(cr);
+  const storedReady = conditions.find(({ type }) => type === 'Ready');
   // The status predates the deletion if the operator has not reconciled the resource since.
-  const isStale = metadata.deletionTimestamp !== undefined && stored?.status === 'True';
-  const ready = isStale ? ({ ...stored, status: 'False', reason: 'Deleting' } as const) : stored;
+  const isStale = metadata.deletionTimestamp !== undefined && storedReady?.status === 'True';
+  const ready = isStale ? ({ ...storedReady, status: 'False', reason: 'Deleting' } as const) : storedReady;
   const stalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
   const failures = Math.max(0, ...Object.values(status?.machine.attempts ?? {}).map(({ failures }) => failures));
   const paused = metadata.annotations?.[Annotation.paused] === 'true';
   const waitingFor =
     status?.waitingFor ??
-    text((cr['status'] as { waitingFor?: unknown } | undefined)?.waitingFor) ??
+    asString((cr['status'] as { waitingFor?: unknown } | undefined)?.waitingFor) ??
     (metadata.deletionTimestamp === undefined ? undefined : 'The resource is being deleted');
   const retryAt = status?.machine.retryAt;
   // It stays in its last state when something of it breaks; people ask since when it is broken.
-  const broken = status?.machine.state === 'Ready' && ready?.status === 'False' ? status.conditions : [];
-  const since = broken.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? status?.machine.since;
-  const observed = Math.max(status?.observedGeneration ?? 0, ready?.observedGeneration ?? 0);
-  const isUnseen = now !== undefined && now - (unseenSince(cr, observed) ?? Infinity) > patienceMs;
+  const degradedConditions = status?.machine.state === 'Ready' && ready?.status === 'False' ? status.conditions : [];
+  const since = degradedConditions.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? status?.machine.since;
+  const reconciledGeneration = Math.max(status?.observedGeneration ?? 0, ready?.observedGeneration ?? 0);
+  const isReconcileOverdue =
+    now !== undefined && now - (unreconciledSince(cr, reconciledGeneration) ?? Infinity) > reconcileGracePeriodMs;
   const available = conditions.find(({ type }) => type === 'Available')?.status ?? 'Unknown';
-  const maker = controllerOf(cr);
+  const controllerRef = getControllerRef(cr);
   const { needs, reason } = status?.cause ?? {};
   // Its Pods do not answer, and nobody asked for that.
   const isDown = reason === 'Degraded' && available !== 'True';
-  const health = healthOf({
+  const health = computeHealth({
     ready: ready?.status === 'True',
     needs: isDown ? 'Retry' : needs,
     stalled,
@@ -91,7 +98,7 @@ export function summaryOf(kind: Kind, cr: KubeObject, now?: number): Summary {
     namespace: metadata.namespace ?? '',
     name: metadata.name,
     uid: metadata.uid ?? '',
-    health: isUnseen ? 'unknown' : health,
+    health: isReconcileOverdue ? 'unknown' : health,
     state: status?.machine.state ?? 'Pending',
     ...(since === undefined ? {} : { since }),
     ready: ready?.status ?? 'Unknown',
@@ -104,54 +111,60 @@ export function summaryOf(kind: Kind, cr: KubeObject, now?: number): Summary {
     failures,
     ...(retryAt === undefined ? {} : { retryAt }),
     generation: metadata.generation ?? 0,
-    observedGeneration: observed,
+    observedGeneration: reconciledGeneration,
     ...(metadata.creationTimestamp === undefined ? {} : { created: metadata.creationTimestamp }),
-    ...(maker === undefined ? {} : { owner: { kind: maker.kind, name: maker.name } }),
+    ...(controllerRef === undefined ? {} : { owner: { kind: controllerRef.kind, name: controllerRef.name } }),
   };
 }
 
 /** An operator that is there has looked by then. */
-export const patienceMs = 15_000;
+export const reconcileGracePeriodMs = 15_000;
 
 /** Since when there is something to look at that nobody has; undefined where that cannot be said. */
-function unseenSince(cr: KubeObject, observed: number): number | undefined {
-  if (observed >= (cr.metadata.generation ?? 1)) return undefined;
-  const at = lastChange(cr)?.at ?? (observed > 0 ? undefined : cr.metadata.creationTimestamp);
+function unreconciledSince(cr: KubeObject, reconciledGeneration: number): number | undefined {
+  if (reconciledGeneration >= (cr.metadata.generation ?? 1)) return undefined;
+  const at = findLastSpecWrite(cr)?.at ?? (reconciledGeneration > 0 ? undefined : cr.metadata.creationTimestamp);
   return at === undefined ? undefined : Date.parse(at);
 }
 
-function healthOf(it: {
+function computeHealth(input: {
   ready: boolean;
-  needs: Needs | undefined;
+  needs: BlockerCategory | undefined;
   stalled: boolean;
   failures: number;
   paused: boolean;
-}): Health {
-  if (it.paused) return 'paused';
-  if (it.ready) return 'done';
-  if (it.needs === 'Dependency') return 'waiting';
-  if (it.stalled || it.needs === 'UserAction') return 'actionRequired';
-  return it.failures > 0 || it.needs === 'Retry' ? 'failed' : 'active';
+}): ResourceHealth {
+  if (input.paused) return 'paused';
+  if (input.ready) return 'done';
+  if (input.needs === 'Dependency') return 'waiting';
+  if (input.stalled || input.needs === 'UserAction') return 'actionRequired';
+  return input.failures > 0 || input.needs === 'Retry' ? 'failed' : 'active';
 }
 
-interface BareCondition {
+interface RawCondition {
   readonly type: string;
   readonly status: 'True' | 'False' | 'Unknown';
   readonly reason: string;
   readonly observedGeneration?: number;
 }
 
-function conditionsOf(cr: KubeObject): readonly BareCondition[] {
+function readRawConditions(cr: KubeObject): readonly RawCondition[] {
   const { conditions } = (cr['status'] ?? {}) as { conditions?: unknown };
-  return Array.isArray(conditions) ? (conditions as BareCondition[]) : [];
+  return Array.isArray(conditions) ? (conditions as RawCondition[]) : [];
 }
 
-function text(value: unknown): string | undefined {
+function asString(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined;
 }
 
 /** Why it is not Ready, in one message; the same on a page, in the API and on the command line. */
-export function messageOf({ waitingFor, ready, health, generation, observedGeneration }: Summary): string {
+export function getStatusMessage({
+  waitingFor,
+  ready,
+  health,
+  generation,
+  observedGeneration,
+}: ResourceSummary): string {
   if (ready === 'Unknown') return waitingFor ?? 'The operator has not reconciled this resource yet';
   if (health === 'unknown' && observedGeneration < generation)
     return 'The spec changed, but the operator has not reconciled the change yet';
@@ -162,22 +175,25 @@ export function messageOf({ waitingFor, ready, health, generation, observedGener
 }
 
 /** Something stands between it and Ready as it is wanted now. */
-export function isOpen({ ready, health, generation, observedGeneration }: Summary): boolean {
+export function isUnreadyOrOutdated({ ready, health, generation, observedGeneration }: ResourceSummary): boolean {
   return ready !== 'True' || (health === 'unknown' && observedGeneration < generation);
 }
 
 /** That is what it waits for right now, as its status has it as data. */
-export function waitsFor({ cause, ready }: Summary, other: { readonly kind: string; readonly name: string }): boolean {
+export function isBlockedBy(
+  { cause, ready }: ResourceSummary,
+  other: { readonly kind: string; readonly name: string },
+): boolean {
   return ready !== 'True' && cause?.kind === other.kind && cause.name === other.name;
 }
 
 /** How many of them are Ready, by their word alone: one that is paused may be. The same on pages and on the command line. */
-export function readyIn(summaries: readonly Summary[]): number {
+export function countReadyResources(summaries: readonly ResourceSummary[]): number {
   return summaries.filter(({ ready }) => ready === 'True').length;
 }
 
 /** What a list may be narrowed by. All that are given have to hold. */
-export const Filter = z.strictObject({
+export const ResourceFilter = z.strictObject({
   kind: z.string().optional(),
   namespace: z.string().optional(),
   state: z
@@ -192,46 +208,49 @@ export const Filter = z.strictObject({
     .optional()
     .describe('Search terms. Each must occur in the kind, namespace, name or waitingFor message.'),
 });
-export type Filter = z.infer<typeof Filter>;
+export type ResourceFilter = z.infer<typeof ResourceFilter>;
 
-export function matches(summary: Summary, filter: Filter): boolean {
+export function matchesFilter(summary: ResourceSummary, filter: ResourceFilter): boolean {
   const { kind, namespace, state, health, waitingOn, q } = filter;
   if (kind !== undefined && summary.kind.toLowerCase() !== kind.toLowerCase()) return false;
   if (namespace !== undefined && summary.namespace !== namespace) return false;
   if (state !== undefined && summary.state !== state && !summary.state.startsWith(`${state}.`)) return false;
   if (health !== undefined && summary.health !== health) return false;
-  const [on = '', name = ''] = waitingOn?.split('/') ?? [];
-  if (waitingOn !== undefined && !waitsFor(summary, { kind: on, name })) return false;
-  const said = `${summary.kind}/${summary.namespace}/${summary.name} ${summary.waitingFor ?? ''}`.toLowerCase();
+  const [blockerKind = '', name = ''] = waitingOn?.split('/') ?? [];
+  if (waitingOn !== undefined && !isBlockedBy(summary, { kind: blockerKind, name })) return false;
+  const searchText = `${summary.kind}/${summary.namespace}/${summary.name} ${summary.waitingFor ?? ''}`.toLowerCase();
   return (
     q === undefined ||
     q
       .toLowerCase()
       .split(/\s+/)
-      .every((word) => said.includes(word))
+      .every((word) => searchText.includes(word))
   );
 }
 
 /** By kind in the order of `kinds`, namespace and name; the key of each is its place. */
-export function sorted(kinds: readonly Kind[], summaries: readonly Summary[]): Summary[] {
+export function sortSummaries(
+  kinds: readonly KindDefinition[],
+  summaries: readonly ResourceSummary[],
+): ResourceSummary[] {
   const order = new Map(kinds.map((kind, index) => [kind.declaration.kind, String(index).padStart(3, '0')]));
-  const place = new Map(summaries.map((summary) => [summary, placeOf(order, summary)]));
-  return [...summaries].sort((a, b) => ((place.get(a) ?? '') < (place.get(b) ?? '') ? -1 : 1));
+  const sortKeys = new Map(summaries.map((summary) => [summary, sortKeyOf(order, summary)]));
+  return [...summaries].sort((a, b) => ((sortKeys.get(a) ?? '') < (sortKeys.get(b) ?? '') ? -1 : 1));
 }
 
-function placeOf(order: ReadonlyMap<string, string>, { kind, namespace, name }: Summary): string {
+function sortKeyOf(order: ReadonlyMap<string, string>, { kind, namespace, name }: ResourceSummary): string {
   return `${order.get(kind) ?? '999'}\u0000${namespace}\u0000${name}`;
 }
 
 /** The part of a sorted list that follows `after`, and the key to go on from. */
-export function page(
-  list: readonly Summary[],
+export function paginateSummaries(
+  list: readonly ResourceSummary[],
   limit: number,
   after: string | undefined,
-): { items: readonly Summary[]; next?: string; remaining: number } {
-  const from = after === undefined ? 0 : list.findIndex((summary) => keyFor(summary) === after) + 1;
+): { items: readonly ResourceSummary[]; next?: string; remaining: number } {
+  const from = after === undefined ? 0 : list.findIndex((summary) => formatResourceKey(summary) === after) + 1;
   const items = list.slice(from, from + limit);
   const last = items.at(-1);
   const remaining = list.length - from - items.length;
-  return { items, remaining, ...(remaining > 0 && last !== undefined ? { next: keyFor(last) } : {}) };
+  return { items, remaining, ...(remaining > 0 && last !== undefined ? { next: formatResourceKey(last) } : {}) };
 }

@@ -1,42 +1,42 @@
 import type { KubeObject } from '../kube/object.ts';
 import { Label } from '../machines/engine/annotations.ts';
-import type { Kind } from '../machines/engine/kind.ts';
-import { GROUP } from '../machines/engine/resource.ts';
-import { childName } from '../machines/engine/scope.ts';
-import type { Ref } from './cause.ts';
-import { waitsFor, type Summary } from './instances.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { API_GROUP } from '../machines/engine/resource.ts';
+import { managedResourceName } from '../machines/engine/scope.ts';
+import type { ResourceRef } from './cause.ts';
+import { isBlockedBy, type ResourceSummary } from './instances.ts';
 
 /** One resource that another is made of. */
-export interface Member extends Ref {
+export interface OwnedResourceNode extends ResourceRef {
   /** Undefined: it is asked for, and not there. */
-  readonly summary?: Summary;
+  readonly summary?: ResourceSummary;
   /** The other member that it waits for. */
-  readonly waitsFor?: Ref;
+  readonly blockedBy?: ResourceRef;
   /** Other members that wait for it. */
-  readonly holdsUp: readonly Ref[];
+  readonly blocks: readonly ResourceRef[];
 }
 
 /** A step of a resource, and the resources that it makes. */
-export interface Stage {
+export interface OwnedResourceStage {
   readonly step: string;
-  readonly members: readonly Member[];
+  readonly members: readonly OwnedResourceNode[];
 }
 
 /** A resource with its line. */
-export interface Made {
+export interface ResourceWithSummary {
   readonly cr: KubeObject;
-  readonly summary: Summary;
+  readonly summary: ResourceSummary;
 }
 
 /** Kinds that a kind is made of; none for most. */
-export function kindsIn(kind: Kind): readonly string[] {
-  return kind.children.flatMap(({ type }) => (type.group === GROUP ? [type.kind] : []));
+export function getOwnedCustomKinds(kind: KindDefinition): readonly string[] {
+  return kind.managedResources.flatMap(({ type }) => (type.group === API_GROUP ? [type.kind] : []));
 }
 
 /** Whether `cr` was made by the resource `maker`. */
-export function isMadeBy(cr: KubeObject, maker: KubeObject): boolean {
+export function isControlledBy(cr: KubeObject, owner: KubeObject): boolean {
   return (cr.metadata.ownerReferences ?? []).some(
-    ({ controller, uid }) => controller === true && uid === maker.metadata.uid,
+    ({ controller, uid }) => controller === true && uid === owner.metadata.uid,
   );
 }
 
@@ -44,28 +44,31 @@ export function isMadeBy(cr: KubeObject, maker: KubeObject): boolean {
  * The resources that one is made of, in the order of its steps; none where it is made of no resource. `made` are those
  * that it made and that may be told of; `isTold` says of a kind whether one that is not there may be. Pure.
  */
-export function stagesOf(
-  kind: Kind,
+export function groupOwnedResourcesByStep(
+  kind: KindDefinition,
   cr: KubeObject,
-  made: readonly Made[],
-  isTold: (kind: string) => boolean = () => true,
-): Stage[] {
-  const asked = askedFor(cr);
-  return Object.entries(kind.plan.steps).flatMap(([step, { apply }]) => {
-    const members = apply.flatMap(({ id, type }): Member[] => {
-      if (type.group !== GROUP || !isTold(type.kind)) return [];
-      const found = made.find((one) => one.cr.kind === type.kind && one.cr.metadata.labels?.[Label.component] === id);
-      const ref = { kind: type.kind, name: found?.summary.name ?? childName(cr.metadata, id) };
-      if (found === undefined) return asked.some((one) => isSame(one, ref)) ? [{ ...ref, holdsUp: [] }] : [];
+  owned: readonly ResourceWithSummary[],
+  isKindVisible: (kind: string) => boolean = () => true,
+): OwnedResourceStage[] {
+  const expected = getExpectedServices(cr);
+  return Object.entries(kind.plan.steps).flatMap(([step, { resources }]) => {
+    const members = resources.flatMap(({ id, type }): OwnedResourceNode[] => {
+      if (type.group !== API_GROUP || !isKindVisible(type.kind)) return [];
+      const found = owned.find(
+        (candidate) => candidate.cr.kind === type.kind && candidate.cr.metadata.labels?.[Label.component] === id,
+      );
+      const ref = { kind: type.kind, name: found?.summary.name ?? managedResourceName(cr.metadata, id) };
+      if (found === undefined)
+        return expected.some((candidate) => isSameRef(candidate, ref)) ? [{ ...ref, blocks: [] }] : [];
       const { summary } = found;
-      const before = made.find((other) => waitsFor(summary, other.summary))?.summary;
-      const behind = made.filter((other) => waitsFor(other.summary, summary));
+      const blocker = owned.find((other) => isBlockedBy(summary, other.summary))?.summary;
+      const blocked = owned.filter((other) => isBlockedBy(other.summary, summary));
       return [
         {
           ...ref,
           summary,
-          ...(before === undefined ? {} : { waitsFor: refOf(before) }),
-          holdsUp: behind.map((other) => refOf(other.summary)),
+          ...(blocker === undefined ? {} : { blockedBy: toRef(blocker) }),
+          blocks: blocked.map((other) => toRef(other.summary)),
         },
       ];
     });
@@ -73,16 +76,16 @@ export function stagesOf(
   });
 }
 
-function refOf({ kind, name }: Ref): Ref {
+function toRef({ kind, name }: ResourceRef): ResourceRef {
   return { kind, name };
 }
 
-function isSame(a: Ref, b: Ref): boolean {
+function isSameRef(a: ResourceRef, b: ResourceRef): boolean {
   return a.kind === b.kind && a.name === b.name;
 }
 
 /** What its status says that it is made of, those that are not there yet as well. */
-function askedFor(cr: KubeObject): readonly Ref[] {
+function getExpectedServices(cr: KubeObject): readonly ResourceRef[] {
   const { services } = (cr['status'] ?? {}) as { services?: unknown };
-  return Array.isArray(services) ? (services as Ref[]) : [];
+  return Array.isArray(services) ? (services as ResourceRef[]) : [];
 }

@@ -1,41 +1,49 @@
 import type { KubeObject } from '../kube/object.ts';
-import type { Kind } from '../machines/engine/kind.ts';
-import { storedStatus } from '../machines/engine/status/stored.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { readStoredStatus } from '../machines/engine/status/stored.ts';
 import type { OperatorView } from '../runtime/serving/view.ts';
-import type { Geometry } from './diagram/geometry.ts';
-import type { Overlay, StateMark } from './diagram/svg.ts';
-import type { Coverage } from './diagrams.ts';
-import { summaryOf, type Summary } from './instances.ts';
-import { words } from './health.ts';
-import type { Way } from './why.ts';
+import type { DiagramLayout } from './diagram/geometry.ts';
+import type { DiagramOverlay, StateAnnotation } from './diagram/svg.ts';
+import type { TransitionCoverage } from './diagrams.ts';
+import { summarizeResource, type ResourceSummary } from './instances.ts';
+import { healthLabels } from './health.ts';
+import type { TransitionDiagnosis } from './why.ts';
 
 /** One resource on its machine: where it is, what it has done, and which arrows its guards hold. */
-export function liveOverlay(geometry: Geometry, summary: Summary, ways: readonly Way[], history: Passages): Overlay {
+export function buildResourceOverlay(
+  geometry: DiagramLayout,
+  summary: ResourceSummary,
+  transitions: readonly TransitionDiagnosis[],
+  history: TransitionHistory,
+): DiagramOverlay {
   const order = geometry.nodes.filter(({ parent, is }) => parent === 'live' && is === 'state').map(({ id }) => id);
-  const at = order.indexOf(summary.state);
-  const states: Record<string, StateMark> = {};
-  for (const done of at > 0 ? order.slice(0, at) : []) states[done] = { is: 'done', note: 'done' };
-  states[summary.state] = { is: summary.health, note: words[summary.health], isHere: true };
+  const currentIndex = order.indexOf(summary.state);
+  const states: Record<string, StateAnnotation> = {};
+  for (const done of currentIndex > 0 ? order.slice(0, currentIndex) : []) states[done] = { is: 'done', note: 'done' };
+  states[summary.state] = { is: summary.health, note: healthLabels[summary.health], isHere: true };
   const compound = summary.state.split('.')[0];
   if (compound !== undefined && compound !== summary.state) states[compound] = { is: summary.health, note: '' };
   const edges: Record<string, 'taken' | 'open' | 'held'> = {};
-  const drawn = (from: string, to: string): string | undefined =>
-    geometry.edges.find((edge) => edge.arrows.some((arrow) => arrow.from === from && arrow.to === to))?.id;
+  const findEdgeId = (from: string, to: string): string | undefined =>
+    geometry.edges.find((edge) => edge.arrows.some((candidate) => candidate.from === from && candidate.to === to))?.id;
   for (const { from, to } of history) {
-    const id = drawn(from, to);
+    const id = findEdgeId(from, to);
     if (id !== undefined) edges[id] = 'taken';
   }
-  for (const way of ways) {
-    const id = drawn(summary.state, way.to);
-    if (id !== undefined && way.leads === 'on') edges[id] = way.holds ? 'open' : 'held';
+  for (const transition of transitions) {
+    const id = findEdgeId(summary.state, transition.to);
+    if (id !== undefined && transition.leads === 'on') edges[id] = transition.holds ? 'open' : 'held';
   }
   return { states, edges, title: `${summary.kind} ${summary.namespace}/${summary.name} is in state ${summary.state}` };
 }
 
-type Passages = readonly { readonly from: string; readonly to: string }[];
+type TransitionHistory = readonly { readonly from: string; readonly to: string }[];
 
 /** How many resources are in each state; `href` makes a state lead to their list. */
-export function countsOverlay(counts: Readonly<Record<string, number>>, href?: (state: string) => string): Overlay {
+export function buildStateCountOverlay(
+  counts: Readonly<Record<string, number>>,
+  href?: (state: string) => string,
+): DiagramOverlay {
   const states = Object.entries(counts).map(([state, count]) => [
     state,
     {
@@ -44,29 +52,39 @@ export function countsOverlay(counts: Readonly<Record<string, number>>, href?: (
       ...(href === undefined ? {} : { href: href(state) }),
     },
   ]);
-  return { states: Object.fromEntries(states) as NonNullable<Overlay['states']> };
+  return { states: Object.fromEntries(states) as NonNullable<DiagramOverlay['states']> };
 }
 
 /** Which arrows the model tests have followed; one that stands for several is followed when each of them is. */
-export function coverageOverlay({ edges }: Geometry, { byFacts, restored }: Coverage): Overlay {
-  const walked = new Set([...byFacts, ...restored]);
+export function buildCoverageOverlay(
+  { edges }: DiagramLayout,
+  { byFacts, restored }: TransitionCoverage,
+): DiagramOverlay {
+  const covered = new Set([...byFacts, ...restored]);
   const marks = edges.map(
-    ({ id, arrows }) => [id, arrows.every(({ from, to }) => walked.has(`${from}>${to}`)) ? 'taken' : 'held'] as const,
+    ({ id, arrows }) => [id, arrows.every(({ from, to }) => covered.has(`${from}>${to}`)) ? 'taken' : 'held'] as const,
   );
   return { edges: Object.fromEntries(marks) };
 }
 
 /** Every state of a machine, and how many of the resources are in it. */
-export function countsOf(view: OperatorView, kind: Kind, geometry: Geometry, isShown: (cr: KubeObject) => boolean) {
+export function countResourcesByState(
+  view: OperatorView,
+  kind: KindDefinition,
+  geometry: DiagramLayout,
+  isShown: (cr: KubeObject) => boolean,
+) {
   const states = geometry.nodes.filter(({ is }) => is === 'state').map(({ id }) => id);
   const counts: Record<string, number> = Object.fromEntries(states.map((state) => [state, 0]));
   for (const cr of view.all(kind).filter(isShown)) {
-    const { state } = summaryOf(kind, cr);
+    const { state } = summarizeResource(kind, cr);
     counts[state] = (counts[state] ?? 0) + 1;
   }
   return counts;
 }
 
-export function historyOf(cr: KubeObject): NonNullable<ReturnType<typeof storedStatus>>['machine']['history'] {
-  return storedStatus(cr)?.machine.history ?? [];
+export function getTransitionHistory(
+  cr: KubeObject,
+): NonNullable<ReturnType<typeof readStoredStatus>>['machine']['history'] {
+  return readStoredStatus(cr)?.machine.history ?? [];
 }

@@ -1,8 +1,12 @@
 import { expect, it } from 'vitest';
-import type { Summary } from './instances.ts';
-import { storiesOf } from './stories.ts';
+import type { ResourceSummary } from './instances.ts';
+import { groupIntoIncidents } from './stories.ts';
 
-const summary = (name: string, health: Summary['health'], available: Summary['available']): Summary => ({
+const summary = (
+  name: string,
+  health: ResourceSummary['health'],
+  available: ResourceSummary['available'],
+): ResourceSummary => ({
   kind: 'Glance',
   namespace: 'default',
   name,
@@ -26,7 +30,7 @@ it('tells first of what no longer serves, then of what serves all the same, then
     summary('is-out', 'failed', 'False'),
     summary('is-out-until-you-act', 'actionRequired', 'False'),
   ];
-  expect(storiesOf(all).map(({ root }) => root.name)).toEqual([
+  expect(groupIntoIncidents(all).map(({ root }) => root.name)).toEqual([
     'is-out-until-you-act',
     'is-out',
     'has-one-member-less',

@@ -5,8 +5,8 @@ import type { KubeObject } from '../kube/object.ts';
 import { VirtualClock } from '../kube/virtual-clock.ts';
 import { kinds } from '../machines/index.ts';
 import type { OperatorView } from '../runtime/serving/view.ts';
-import { everything } from './access/access.ts';
-import { Stream } from './stream.ts';
+import { allowAllAuthorizer } from './access/access.ts';
+import { ResourceChangeStream } from './stream.ts';
 
 /** The server's side of a connection whose other side reads when the test says so. */
 class FakeResponse extends EventEmitter {
@@ -36,9 +36,9 @@ class FakeResponse extends EventEmitter {
 }
 
 const clock = new VirtualClock();
-let told: (key: string) => void;
+let notify: (key: string) => void;
 let generation: number;
-let stream: Stream;
+let stream: ResourceChangeStream;
 let view: OperatorView;
 
 const cr = (name: string): KubeObject => ({
@@ -53,22 +53,22 @@ beforeEach(() => {
     kinds,
     find: (_: unknown, { name }: { name: string }) => (name === 'gone' ? undefined : cr(name)),
     subscribe: (listener: (key: string) => void) => {
-      told = listener;
+      notify = listener;
       return () => {};
     },
   } as unknown as OperatorView;
-  stream = new Stream({ view, clock, epoch: 'e1', ringSize: 5, mostClients: 2 });
+  stream = new ResourceChangeStream({ view, clock, epoch: 'e1', ringSize: 5, maxClients: 2 });
 });
 
 async function change(name: string): Promise<void> {
   generation += 1;
-  told(`Keystone/ns/${name}`);
+  notify(`Keystone/ns/${name}`);
   await Promise.resolve();
 }
 
-function open(lastEventId?: string, filter = {}, reader = everything): FakeResponse {
+function open(lastEventId?: string, filter = {}, authorizer = allowAllAuthorizer): FakeResponse {
   const response = new FakeResponse();
-  expect(stream.open(response as unknown as Response, reader, filter, lastEventId)).toBe(true);
+  expect(stream.open(response as unknown as Response, authorizer, filter, lastEventId)).toBe(true);
   return response;
 }
 
@@ -113,7 +113,7 @@ describe('the stream', () => {
   });
 
   it('tells nobody of what they may not see', async () => {
-    const response = open(undefined, {}, { ...everything, sees: (_, namespace) => namespace !== 'ns' });
+    const response = open(undefined, {}, { ...allowAllAuthorizer, canView: (_, namespace) => namespace !== 'ns' });
     await change('a');
     await change('gone');
     expect(response.events.slice(1)).toEqual([]);
@@ -145,16 +145,16 @@ describe('the stream', () => {
 
   it('takes only so many of one reader, so that there is room for another', () => {
     stream.close();
-    stream = new Stream({ view, clock, epoch: 'e1', mostClients: 4, mostOfOne: 2 });
+    stream = new ResourceChangeStream({ view, clock, epoch: 'e1', maxClients: 4, maxClientsPerUser: 2 });
     const isOpen = (name: string): boolean =>
-      stream.open(new FakeResponse() as unknown as Response, { ...everything, name }, {}, undefined);
+      stream.open(new FakeResponse() as unknown as Response, { ...allowAllAuthorizer, name }, {}, undefined);
     expect(['ann', 'ann', 'ann', 'bob'].map(isOpen)).toEqual([true, true, false, true]);
   });
 
   it('takes only so many', () => {
     open();
     open();
-    expect(stream.open(new FakeResponse() as unknown as Response, everything, {}, undefined)).toBe(false);
+    expect(stream.open(new FakeResponse() as unknown as Response, allowAllAuthorizer, {}, undefined)).toBe(false);
     stream.close();
     expect(stream.clients).toBe(0);
   });

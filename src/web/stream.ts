@@ -1,18 +1,18 @@
 import type { Response } from 'express';
 import type { Clock } from '../kube/ports.ts';
 import type { OperatorView } from '../runtime/serving/view.ts';
-import type { Reader } from './access/access.ts';
-import { matches, summaryOf, type Filter, type Summary } from './instances.ts';
-import { parseKey } from './keys.ts';
+import type { Authorizer } from './access/access.ts';
+import { matchesFilter, summarizeResource, type ResourceFilter, type ResourceSummary } from './instances.ts';
+import { parseResourceKey } from './keys.ts';
 
 /** A resource that changed, or one of whose children did; without a summary: it is gone. */
-export interface Change {
+export interface ResourceChange {
   readonly seq: number;
   readonly key: string;
-  readonly summary: Summary | undefined;
+  readonly summary: ResourceSummary | undefined;
 }
 
-export interface StreamOptions {
+export interface ChangeStreamOptions {
   readonly view: OperatorView;
   readonly clock: Clock;
   /** Tells this process from its successors: a place in the stream is one of this process. */
@@ -20,30 +20,30 @@ export interface StreamOptions {
   readonly ringSize?: number;
   readonly heartbeatMs?: number;
   /** A client that takes nothing for so long is cut off. */
-  readonly stalledMs?: number;
-  readonly mostClients?: number;
+  readonly stallTimeoutMs?: number;
+  readonly maxClients?: number;
   /** Of one reader that has a name. */
-  readonly mostOfOne?: number;
+  readonly maxClientsPerUser?: number;
 }
 
 /** The live stream: every client gets the latest of each resource, in order, as fast as it reads. */
-export class Stream {
-  readonly #options: Required<StreamOptions>;
-  readonly #ring: Change[] = [];
-  readonly #clients = new Set<Client>();
-  readonly #end: () => void;
+export class ResourceChangeStream {
+  readonly #options: Required<ChangeStreamOptions>;
+  readonly #ring: ResourceChange[] = [];
+  readonly #clients = new Set<StreamClient>();
+  readonly #unsubscribe: () => void;
   #seq = 0;
 
-  constructor(options: StreamOptions) {
+  constructor(options: ChangeStreamOptions) {
     this.#options = {
       ringSize: 5_000,
       heartbeatMs: 15_000,
-      stalledMs: 30_000,
-      mostClients: 200,
-      mostOfOne: 20,
+      stallTimeoutMs: 30_000,
+      maxClients: 200,
+      maxClientsPerUser: 20,
       ...options,
     };
-    this.#end = options.view.subscribe((key) => this.#changed(key));
+    this.#unsubscribe = options.view.subscribe((key) => this.#onResourceChanged(key));
   }
 
   /** Where the world is: `epoch-seq`. Two equal ones mean that nothing changed between. */
@@ -63,46 +63,47 @@ export class Stream {
   /** False: there are too many already, in all or of this reader, and nothing was sent. */
   open(
     response: Response,
-    reader: Reader,
-    filter: Filter & { name?: string },
+    authorizer: Authorizer,
+    filter: ResourceFilter & { name?: string },
     lastEventId: string | undefined,
   ): boolean {
-    const { mostClients, mostOfOne } = this.#options;
-    const own = reader.name === undefined ? [] : [...this.#clients].filter((client) => client.reader === reader.name);
-    if (this.#clients.size >= mostClients || own.length >= mostOfOne) return false;
+    const { maxClients, maxClientsPerUser } = this.#options;
+    const userClients =
+      authorizer.name === undefined ? [] : [...this.#clients].filter((client) => client.username === authorizer.name);
+    if (this.#clients.size >= maxClients || userClients.length >= maxClientsPerUser) return false;
     response.writeHead(200, {
       'Content-Type': 'text/event-stream; charset=utf-8',
       'Cache-Control': 'no-store',
       'X-Accel-Buffering': 'no',
       Connection: 'keep-alive',
     });
-    const client = new Client(response, this.#options, reader, filter, () => this.#clients.delete(client));
+    const client = new StreamClient(response, this.#options, authorizer, filter, () => this.#clients.delete(client));
     this.#clients.add(client);
-    const missed = this.#after(lastEventId);
+    const missed = this.#changesSince(lastEventId);
     if (missed === undefined) client.reset(this.version);
-    else for (const change of missed) client.tell(change, this.#options.epoch);
+    else for (const change of missed) client.enqueue(change, this.#options.epoch);
     return true;
   }
 
   close(): void {
-    this.#end();
+    this.#unsubscribe();
     for (const client of this.#clients) client.close();
   }
 
-  #changed(key: string): void {
+  #onResourceChanged(key: string): void {
     const { view } = this.#options;
-    const { kind: name, ...ref } = parseKey(key);
+    const { kind: name, ...ref } = parseResourceKey(key);
     const kind = view.kinds.find((candidate) => candidate.declaration.kind === name);
     if (kind === undefined) return;
     const cr = view.find(kind, ref);
-    const change = { seq: ++this.#seq, key, summary: cr === undefined ? undefined : summaryOf(kind, cr) };
+    const change = { seq: ++this.#seq, key, summary: cr === undefined ? undefined : summarizeResource(kind, cr) };
     this.#ring.push(change);
     if (this.#ring.length > this.#options.ringSize) this.#ring.shift();
-    for (const client of this.#clients) client.tell(change, this.#options.epoch);
+    for (const client of this.#clients) client.enqueue(change, this.#options.epoch);
   }
 
   /** What a client that was here before has missed; undefined where that is not known. */
-  #after(lastEventId: string | undefined): readonly Change[] | undefined {
+  #changesSince(lastEventId: string | undefined): readonly ResourceChange[] | undefined {
     const [, epoch, digits] = /^(.+)-(\d+)$/.exec(lastEventId ?? '') ?? [];
     if (epoch !== this.#options.epoch || digits === undefined) return undefined;
     const seq = Number(digits);
@@ -113,86 +114,89 @@ export class Stream {
 }
 
 /** One connection. What it has not read yet is kept once for each resource: the latest wins. */
-class Client {
+class StreamClient {
   readonly #response: Response;
-  readonly #reader: Reader;
-  readonly #filter: Filter & { name?: string };
+  readonly #authorizer: Authorizer;
+  readonly #filter: ResourceFilter & { name?: string };
   readonly #pending = new Map<string, string>();
   readonly #clock: Clock;
-  readonly #stalledMs: number;
+  readonly #stallTimeoutMs: number;
   #isBlocked = false;
-  #stopBeat = (): void => {};
-  #stopWatch = (): void => {};
-  #isScheduled = false;
+  #cancelHeartbeat = (): void => {};
+  #cancelStallTimer = (): void => {};
+  #isFlushScheduled = false;
 
   constructor(
     response: Response,
-    { clock, heartbeatMs, stalledMs }: Required<StreamOptions>,
-    reader: Reader,
-    filter: Filter & { name?: string },
+    { clock, heartbeatMs, stallTimeoutMs }: Required<ChangeStreamOptions>,
+    authorizer: Authorizer,
+    filter: ResourceFilter & { name?: string },
     onClose: () => void,
   ) {
     this.#response = response;
-    this.#reader = reader;
+    this.#authorizer = authorizer;
     this.#filter = filter;
     this.#clock = clock;
-    this.#stalledMs = stalledMs;
-    const stopLimit = reader.goodForMs === undefined ? () => {} : clock.after(reader.goodForMs, () => response.end());
+    this.#stallTimeoutMs = stallTimeoutMs;
+    const cancelExpiry =
+      authorizer.validForMs === undefined ? () => {} : clock.after(authorizer.validForMs, () => response.end());
     response.on('close', () => {
-      stopLimit();
-      this.#stopBeat();
-      this.#stopWatch();
+      cancelExpiry();
+      this.#cancelHeartbeat();
+      this.#cancelStallTimer();
       this.#pending.clear();
       onClose();
     });
     response.on('drain', () => {
       this.#isBlocked = false;
-      this.#stopWatch();
+      this.#cancelStallTimer();
       this.#flush();
     });
-    const beat = (): void => {
+    const sendHeartbeat = (): void => {
       if (!this.#isBlocked) this.#write(': keep-alive\n\n');
-      this.#stopBeat = clock.after(heartbeatMs, beat);
+      this.#cancelHeartbeat = clock.after(heartbeatMs, sendHeartbeat);
     };
-    this.#stopBeat = clock.after(heartbeatMs, beat);
+    this.#cancelHeartbeat = clock.after(heartbeatMs, sendHeartbeat);
     this.#write('retry: 1000\n\n');
   }
 
   /** Whose it is. */
-  get reader(): string | undefined {
-    return this.#reader.name;
+  get username(): string | undefined {
+    return this.#authorizer.name;
   }
 
   get queuedBytes(): number {
-    const waiting = [...this.#pending.values()].reduce((sum, text) => sum + text.length, 0);
-    return waiting + this.#response.writableLength;
+    const pendingBytes = [...this.#pending.values()].reduce((sum, text) => sum + text.length, 0);
+    return pendingBytes + this.#response.writableLength;
   }
 
   reset(version: string): void {
     this.#write(`id: ${version}\nevent: reset\ndata: {}\n\n`);
   }
 
-  tell({ seq, key, summary }: Change, epoch: string): void {
-    const { kind, namespace, name } = parseKey(key);
-    if (!this.#reader.sees(kind, namespace)) return;
-    const { name: only, ...filter } = this.#filter;
-    if (only !== undefined && name !== only) return;
+  enqueue({ seq, key, summary }: ResourceChange, epoch: string): void {
+    const { kind, namespace, name } = parseResourceKey(key);
+    if (!this.#authorizer.canView(kind, namespace)) return;
+    const { name: nameFilter, ...filter } = this.#filter;
+    if (nameFilter !== undefined && name !== nameFilter) return;
     // Whether one that is gone would be shown is known by its kind and namespace only.
-    const narrowed = {
+    const scopeFilter = {
       ...(filter.kind === undefined ? {} : { kind: filter.kind }),
       ...(filter.namespace === undefined ? {} : { namespace: filter.namespace }),
     };
     const isShown =
-      summary === undefined ? matches({ kind, namespace } as Summary, narrowed) : matches(summary, filter);
+      summary === undefined
+        ? matchesFilter({ kind, namespace } as ResourceSummary, scopeFilter)
+        : matchesFilter(summary, filter);
     const data = JSON.stringify({ key, summary: isShown ? summary : undefined, isShown });
-    if (!isShown && !matches({ kind, namespace } as Summary, narrowed)) return;
+    if (!isShown && !matchesFilter({ kind, namespace } as ResourceSummary, scopeFilter)) return;
     // A newer word takes the place of an older one, at the end of the row: ids only ever grow.
     this.#pending.delete(key);
     this.#pending.set(key, `id: ${epoch}-${seq}\nevent: resource\ndata: ${data}\n\n`);
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
     queueMicrotask(() => {
-      this.#isScheduled = false;
+      this.#isFlushScheduled = false;
       this.#flush();
     });
   }
@@ -213,7 +217,7 @@ class Client {
     if (this.#response.writableEnded || this.#response.destroyed) return;
     if (this.#response.write(text)) return;
     this.#isBlocked = true;
-    this.#stopWatch();
-    this.#stopWatch = this.#clock.after(this.#stalledMs, () => this.#response.destroy());
+    this.#cancelStallTimer();
+    this.#cancelStallTimer = this.#clock.after(this.#stallTimeoutMs, () => this.#response.destroy());
   }
 }

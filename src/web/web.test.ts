@@ -1,31 +1,36 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { keystoneStack, readyCloud, testCloud, type TestCloud } from '../../test/support/cloud.ts';
+import { keystoneStack, createReadyCluster, createTestCluster, type TestCluster } from '../../test/support/cloud.ts';
 import { mentions } from '../../test/support/messages.ts';
-import { openPages, sentenceIn, statusUnless, type Pages } from '../../test/support/pages.ts';
+import {
+  startTestWebServer,
+  pageMessageText,
+  conditionalGetStatus,
+  type TestWebServer,
+} from '../../test/support/pages.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { kinds } from '../machines/index.ts';
-import { everybody, everything, type Access } from './access/access.ts';
-import { routes } from './api/routes.ts';
+import { loopbackAuthenticator, allowAllAuthorizer, type RequestAuthenticator } from './access/access.ts';
+import { apiRoutes } from './api/routes.ts';
 
-let cloud: TestCloud;
-let pages: Pages;
-let access: Access;
-const ask: Pages['ask'] = (path, init) => pages.ask(path, init);
+let cloud: TestCluster;
+let pages: TestWebServer;
+let authenticate: RequestAuthenticator;
+const requestPath: TestWebServer['request'] = (path, init) => pages.request(path, init);
 
-async function open(next: TestCloud): Promise<void> {
+async function startWebUi(next: TestCluster): Promise<void> {
   cloud = next;
-  access = everybody;
-  pages = await openPages(cloud, (await cloud.start()).view, (request) => access(request));
+  authenticate = loopbackAuthenticator;
+  pages = await startTestWebServer(cloud, (await cloud.start()).view, (request) => authenticate(request));
 }
 
-beforeEach(async () => open(await testCloud()));
+beforeEach(async () => startWebUi(await createTestCluster()));
 afterEach(() => pages.close());
 
 /** Switches to a new cluster with a Ready Keystone. */
-async function bringUp(): Promise<void> {
+async function startReadyKeystone(): Promise<void> {
   await pages.close();
-  await open(await readyCloud(keystoneStack));
+  await startWebUi(await createReadyCluster(keystoneStack));
   await cloud.clock.advance(0);
 }
 
@@ -33,8 +38,8 @@ const keystone = '/resources/Keystone/default/keystone';
 
 describe('the API', () => {
   it('lists machines with the counts of their states', async () => {
-    await bringUp();
-    const { body } = await ask('/api/v1/statemachines');
+    await startReadyKeystone();
+    const { body } = await requestPath('/api/v1/statemachines');
     const items = body['items'] as { kind: string }[];
     expect(items.map(({ kind }) => kind)).toEqual(kinds.map(({ declaration }) => declaration.kind));
     expect(items).toEqual(
@@ -50,38 +55,38 @@ describe('the API', () => {
   });
 
   it('gives a definition under its hash for ever, and no other', async () => {
-    const { body } = await ask('/api/v1/statemachines/keystone');
-    const { status, headers } = await ask(`/api/v1/statemachines/keystone/definitions/${body['hash']}`);
+    const { body } = await requestPath('/api/v1/statemachines/keystone');
+    const { status, headers } = await requestPath(`/api/v1/statemachines/keystone/definitions/${body['hash']}`);
     expect([status, headers.get('cache-control')]).toEqual([200, 'public, max-age=31536000, immutable']);
-    expect((await ask('/api/v1/statemachines/keystone/definitions/000')).status).toBe(404);
+    expect((await requestPath('/api/v1/statemachines/keystone/definitions/000')).status).toBe(404);
   });
 
   it('pages through resources, and says 304 where nothing has changed', async () => {
-    await bringUp();
-    const first = await ask('/api/v1/resources?limit=2');
+    await startReadyKeystone();
+    const first = await requestPath('/api/v1/resources?limit=2');
     expect(first.body['metadata']).toMatchObject({ total: 3, remainingItemCount: 1 });
-    const second = await ask(
+    const second = await requestPath(
       `/api/v1/resources?limit=2&continue=${(first.body['metadata'] as { continue: string }).continue}`,
     );
     expect(second.body['items']).toMatchObject([{ kind: 'Keystone', health: 'done', state: 'Ready' }]);
     const etag = first.headers.get('etag') ?? '';
-    expect(await statusUnless(`${pages.url}/api/v1/resources?limit=2`, etag)).toBe(304);
+    expect(await conditionalGetStatus(`${pages.url}/api/v1/resources?limit=2`, etag)).toBe(304);
     await cloud.apply('Memcached', 'another');
     await cloud.clock.advance(1_000);
-    expect(await statusUnless(`${pages.url}/api/v1/resources?limit=2`, etag)).toBe(200);
+    expect(await conditionalGetStatus(`${pages.url}/api/v1/resources?limit=2`, etag)).toBe(200);
   });
 
   it('says why, in the words of the status, with what was read', async () => {
     await cloud.apply('Keystone', 'keystone');
     await cloud.clock.advance(5_000);
-    const { body } = await ask(`/api/v1${keystone}/why`);
+    const { body } = await requestPath(`/api/v1${keystone}/why`);
     expect(body).toMatchObject({
       message: (cloud.cr('Keystone', 'keystone')!['status'] as { waitingFor: string }).waitingFor,
       state: 'SecretsReady',
       blockedBy: [{ kind: 'MariaDB', name: 'mariadb' }],
     });
-    const ways = body['transitions'] as { leads: string; terms: object[] }[];
-    expect(ways.filter(({ leads }) => leads === 'on')).toMatchObject([
+    const transitions = body['transitions'] as { leads: string; terms: object[] }[];
+    expect(transitions.filter(({ leads }) => leads === 'on')).toMatchObject([
       {
         to: 'DBCreated',
         holds: false,
@@ -96,13 +101,13 @@ describe('the API', () => {
     ]);
     await cloud.apply('MariaDB', 'mariadb', { storage: { size: '1Gi', storageClassName: 'nothing' } });
     await cloud.clock.advance(10_000);
-    const blocks = (await ask('/api/v1/resources/MariaDB/default/mariadb/why')).body['blocks'];
+    const blocks = (await requestPath('/api/v1/resources/MariaDB/default/mariadb/why')).body['blocks'];
     expect(blocks).toEqual([{ kind: 'Keystone', name: 'keystone' }]);
   });
 
   it('tells history, children and pictures', async () => {
-    await bringUp();
-    const { body } = await ask(`/api/v1${keystone}/history`);
+    await startReadyKeystone();
+    const { body } = await requestPath(`/api/v1${keystone}/history`);
     expect((body['items'] as { to: string }[]).map(({ to }) => to)).toEqual([
       'SecretsReady',
       'DBCreated',
@@ -111,29 +116,33 @@ describe('the API', () => {
       'Bootstrapped',
       'Ready',
     ]);
-    const children = (await ask(`/api/v1${keystone}/children`)).body['items'] as {
+    const children = (await requestPath(`/api/v1${keystone}/children`)).body['items'] as {
       kind: string;
       name: string;
       message: string;
     }[];
     const message: unknown = expect.stringMatching(/\S/);
     expect(children).toContainEqual({ kind: 'Job', name: 'keystone-db-sync', health: 'done', message });
-    const svg = await ask(`/api/v1${keystone}/graph.svg`);
+    const svg = await requestPath(`/api/v1${keystone}/graph.svg`);
     expect(svg.headers.get('content-type')).toBe('image/svg+xml; charset=utf-8');
     expect(svg.text).toMatch(/class="state done here"\s+data-state="Ready"/);
-    expect((await ask(`/api/v1${keystone}/graph.mmd`)).text).toContain('class Ready here');
-    expect((await ask(`/api/v1${keystone}/graph.png`)).status).toBe(404);
+    expect((await requestPath(`/api/v1${keystone}/graph.mmd`)).text).toContain('class Ready here');
+    expect((await requestPath(`/api/v1${keystone}/graph.png`)).status).toBe(404);
   });
 
   it('tells what was told of a resource and of what belongs to it, as it was told, and of each no more than a page can show', async () => {
-    await bringUp();
+    await startReadyKeystone();
     const { data } = cloud.world.api.get(Builtin.Secret, {
       namespace: 'default',
       name: 'keystone-admin-password',
     }) as KubeObject & { data?: Record<string, string> };
     const password = Buffer.from(data?.['password'] ?? '', 'base64').toString();
     expect(password).not.toBe('');
-    const tell = ({ apiVersion, kind, metadata: { name, uid } }: KubeObject, seconds: number, note: string): void => {
+    const createEvent = (
+      { apiVersion, kind, metadata: { name, uid } }: KubeObject,
+      seconds: number,
+      note: string,
+    ): void => {
       cloud.world.api.create(Builtin.Event, {
         apiVersion: 'events.k8s.io/v1',
         kind: 'Event',
@@ -150,9 +159,9 @@ describe('the API', () => {
     };
     const [api] = cloud.world.api.list(Builtin.Deployment, { labelSelector: 'app.kubernetes.io/name=keystone' }).items;
     // Who guesses at a password learns nothing by what is shown of the guess.
-    tell(cloud.cr('Keystone', 'keystone')!, 2, `is it ${password}`);
-    tell(api!, 1, 'on and on '.repeat(1000));
-    const { body } = await ask('/api/v1/resources/Keystone/default/keystone/events');
+    createEvent(cloud.cr('Keystone', 'keystone')!, 2, `is it ${password}`);
+    createEvent(api!, 1, 'on and on '.repeat(1000));
+    const { body } = await requestPath('/api/v1/resources/Keystone/default/keystone/events');
     const items = body['items'] as Record<string, unknown>[];
     expect(items[0]).toMatchObject({
       type: 'Warning',
@@ -165,19 +174,19 @@ describe('the API', () => {
       object: 'Deployment/keystone-api',
       message: 'on and on '.repeat(103).slice(0, 1024),
     });
-    const { text } = await ask('/resources/Keystone/default/keystone/events');
+    const { text } = await requestPath('/resources/Keystone/default/keystone/events');
     expect(text).toContain('on and on');
   });
 
   it('predicts what an image change would do, and writes nothing', async () => {
-    await bringUp();
+    await startReadyKeystone();
     const before = cloud.world.api.store.version;
-    const question = {
+    const previewRequest = {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
       body: JSON.stringify({ spec: { image: 'quay.io/openstack.kolla/keystone:new' } }),
     };
-    const { status, body } = await ask(`/api/v1${keystone}/whatif`, question);
+    const { status, body } = await requestPath(`/api/v1${keystone}/whatif`, previewRequest);
     expect(status).toBe(200);
     expect(body).toMatchObject({ from: 'Ready', to: 'DBCreated' });
     expect(body['requests']).toContainEqual(
@@ -190,19 +199,19 @@ describe('the API', () => {
     { what: 'another database', of: ['Keystone', 'keystone'], spec: { mariadbRef: 'another' }, field: 'mariadbRef' },
     { what: 'a smaller volume', of: ['MariaDB', 'mariadb'], spec: { storage: { size: '1Gi' } }, field: 'storage.size' },
   ])('does not predict what the API server would refuse: $what', async ({ of: [kind, name], spec, field }) => {
-    await bringUp();
-    const question = {
+    await startReadyKeystone();
+    const previewRequest = {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
       body: JSON.stringify({ spec }),
     };
-    const { status, body } = await ask(`/api/v1/resources/${kind}/default/${name}/whatif`, question);
+    const { status, body } = await requestPath(`/api/v1/resources/${kind}/default/${name}/whatif`, previewRequest);
     expect(status).toBe(422);
     expect(body['detail']).toMatch(mentions('Invalid value', field));
-    const page = await ask(
+    const page = await requestPath(
       `/resources/${kind}/default/${name}/whatif?spec=${encodeURIComponent(JSON.stringify(spec))}`,
     );
-    expect(sentenceIn(page.text, 'failed')).toMatch(mentions('Invalid value', field));
+    expect(pageMessageText(page.text, 'failed')).toMatch(mentions('Invalid value', field));
   });
 
   it.each([
@@ -211,16 +220,16 @@ describe('the API', () => {
     ['a value that there is not', { steps: { Deployed: 'perhaps' } }, 400, 'steps.Deployed'],
     ['a field that there is not', { fact: {} }, 400, 'fact'],
     ['a spec that may not be', { spec: { replicas: -1 } }, 422, 'spec.replicas'],
-  ])('answers a question about %s', async (_, question, status, said) => {
-    await bringUp();
-    const answer = await ask(`/api/v1${keystone}/whatif`, {
+  ])('answers a question about %s', async (_, previewRequest, status, expectedText) => {
+    await startReadyKeystone();
+    const response = await requestPath(`/api/v1${keystone}/whatif`, {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
-      body: JSON.stringify(question),
+      body: JSON.stringify(previewRequest),
     });
-    expect(answer.status).toBe(status);
-    expect(answer.text).toContain(said);
-    if (status !== 200) expect(answer.headers.get('content-type')).toContain('application/problem+json');
+    expect(response.status).toBe(status);
+    expect(response.text).toContain(expectedText);
+    if (status !== 200) expect(response.headers.get('content-type')).toContain('application/problem+json');
   });
 
   it.each([
@@ -229,30 +238,34 @@ describe('the API', () => {
     ['/api/v1/resources?limit=0', 400, 'limit'],
     ['/api/v1/resources?nonsense=1', 400, 'nonsense'],
     ['/api/v1/resources/Keystone/default/absent', 404, 'default/absent'],
-  ])('says what is wrong with %s', async (path, status, said) => {
-    const answer = await ask(path);
-    expect(answer).toMatchObject({ status, body: { status, detail: expect.stringContaining(said) as string } });
-    expect(answer.headers.get('content-type')).toContain('application/problem+json');
+  ])('says what is wrong with %s', async (path, status, expectedText) => {
+    const response = await requestPath(path);
+    expect(response).toMatchObject({
+      status,
+      body: { status, detail: expect.stringContaining(expectedText) as string },
+    });
+    expect(response.headers.get('content-type')).toContain('application/problem+json');
   });
 
   it('describes itself: every route answers as the document says', async () => {
-    await bringUp();
-    const { body } = await ask('/api/v1/openapi.json');
+    await startReadyKeystone();
+    const { body } = await requestPath('/api/v1/openapi.json');
     const paths = Object.keys(body['paths'] as object);
     expect(paths).toContain('/api/v1/resources/{kind}/{namespace}/{name}/why');
     for (const path of paths.filter(
       (each) => !each.endsWith('/stream') && !each.endsWith('/whatif') && !each.includes('{hash}'),
     )) {
-      const filled = path
+      const concretePath = path
         .replace('{kind}', 'Keystone')
         .replace('{namespace}', 'default')
         .replace('{name}', 'keystone')
         .replace('{format}', 'json');
-      const answer = await ask(filled);
-      expect(answer.status, path).toBe(200);
-      const route = routes.find((each) => `/api/v1${each.path}` === path);
+      const response = await requestPath(concretePath);
+      expect(response.status, path).toBe(200);
+      const route = apiRoutes.find((each) => `/api/v1${each.path}` === path);
       // What the document does not tell is dropped here, and missed.
-      if (route?.answers instanceof z.ZodType) expect(route.answers.parse(answer.body), path).toEqual(answer.body);
+      if (route?.responseSchema instanceof z.ZodType)
+        expect(route.responseSchema.parse(response.body), path).toEqual(response.body);
     }
   });
 
@@ -260,21 +273,21 @@ describe('the API', () => {
     await cloud.apply('MariaDB', 'mariadb', { storage: { size: '1Gi', storageClassName: 'nothing' } });
     await cloud.apply('Keystone', 'keystone');
     await cloud.clock.advance(10_000);
-    const blocks = async () => (await ask('/api/v1/resources/MariaDB/default/mariadb/why')).body['blocks'];
+    const blocks = async () => (await requestPath('/api/v1/resources/MariaDB/default/mariadb/why')).body['blocks'];
     expect(await blocks()).toEqual([{ kind: 'Keystone', name: 'keystone' }]);
-    access = () => Promise.resolve({ ...everything, sees: (kind) => kind !== 'Keystone' });
+    authenticate = () => Promise.resolve({ ...allowAllAuthorizer, canView: (kind) => kind !== 'Keystone' });
     expect(await blocks()).toEqual([]);
   });
 
   it('shows nobody what they may not see, and says that it is not there', async () => {
-    await bringUp();
-    access = () => Promise.resolve({ ...everything, sees: (kind) => kind !== 'MariaDB' });
-    expect((await ask('/api/v1/resources')).body['metadata']).toMatchObject({ total: 2 });
-    expect((await ask('/api/v1/statemachines/MariaDB')).body['counts']).toMatchObject({ Ready: 0 });
-    expect((await ask('/api/v1/resources/MariaDB/default/mariadb')).status).toBe(404);
-    expect((await ask('/api/v1/resources/MariaDB/default/mariadb/why')).status).toBe(404);
+    await startReadyKeystone();
+    authenticate = () => Promise.resolve({ ...allowAllAuthorizer, canView: (kind) => kind !== 'MariaDB' });
+    expect((await requestPath('/api/v1/resources')).body['metadata']).toMatchObject({ total: 2 });
+    expect((await requestPath('/api/v1/statemachines/MariaDB')).body['counts']).toMatchObject({ Ready: 0 });
+    expect((await requestPath('/api/v1/resources/MariaDB/default/mariadb')).status).toBe(404);
+    expect((await requestPath('/api/v1/resources/MariaDB/default/mariadb/why')).status).toBe(404);
     for (const page of ['/', '/resources', '/dependencies'])
-      expect((await ask(page)).text, page).not.toContain('MariaDB/mariadb"');
+      expect((await requestPath(page)).text, page).not.toContain('MariaDB/mariadb"');
   });
 });
 
@@ -290,8 +303,8 @@ describe('the pages', () => {
     `${keystone}?seq=1`,
     `${keystone}/whatif`,
   ])('%s says what it has to say without a script', async (path) => {
-    await bringUp();
-    const { status, text, headers } = await ask(path);
+    await startReadyKeystone();
+    const { status, text, headers } = await requestPath(path);
     expect(status).toBe(200);
     expect(headers.get('content-security-policy')).toContain("default-src 'none'");
     expect(text).not.toMatch(/ style="| onclick=|<script>/);
@@ -299,16 +312,22 @@ describe('the pages', () => {
   });
 
   it('shows text that wants to be markup as text', async () => {
-    const evil = '<img src=x onerror=alert(1)>';
-    await cloud.apply('Keystone', 'keystone', {}, { annotations: { note: evil } });
+    const xssPayload = '<img src=x onerror=alert(1)>';
+    await cloud.apply('Keystone', 'keystone', {}, { annotations: { note: xssPayload } });
     await cloud.admin.mergePatch(
       cloud.typeOf('Keystone'),
       { namespace: 'default', name: 'keystone' },
       {
         status: {
-          waitingFor: evil,
+          waitingFor: xssPayload,
           conditions: [
-            { type: 'Ready', status: 'False', reason: 'X', message: evil, lastTransitionTime: '2026-01-01T00:00:00Z' },
+            {
+              type: 'Ready',
+              status: 'False',
+              reason: 'X',
+              message: xssPayload,
+              lastTransitionTime: '2026-01-01T00:00:00Z',
+            },
           ],
         },
       },
@@ -318,26 +337,27 @@ describe('the pages', () => {
       '/',
       '/resources',
       keystone,
-      `/resources?q=${encodeURIComponent(evil)}`,
-      `${keystone}/whatif?spec=${encodeURIComponent(evil)}`,
+      `/resources?q=${encodeURIComponent(xssPayload)}`,
+      `${keystone}/whatif?spec=${encodeURIComponent(xssPayload)}`,
     ]) {
-      expect((await ask(path)).text, path).not.toContain('<img');
+      expect((await requestPath(path)).text, path).not.toContain('<img');
     }
   });
 
   it('says what would happen in the form as well, and what is wrong with a question', async () => {
-    await bringUp();
-    const asked = async (spec: string) => (await ask(`${keystone}/whatif?spec=${encodeURIComponent(spec)}`)).text;
-    expect(await asked('image: quay.io/openstack.kolla/keystone:new')).toContain('Job/keystone-db-sync');
-    expect(await asked('replicas: -1')).toContain('spec.replicas');
-    expect(await asked(': : :')).toContain('failed');
-    expect(sentenceIn(await asked('just words'), 'failed')).not.toBe('');
-    expect(await asked('imag: x')).toContain('spec: Unrecognized key');
+    await startReadyKeystone();
+    const previewPage = async (spec: string) =>
+      (await requestPath(`${keystone}/whatif?spec=${encodeURIComponent(spec)}`)).text;
+    expect(await previewPage('image: quay.io/openstack.kolla/keystone:new')).toContain('Job/keystone-db-sync');
+    expect(await previewPage('replicas: -1')).toContain('spec.replicas');
+    expect(await previewPage(': : :')).toContain('failed');
+    expect(pageMessageText(await previewPage('just words'), 'failed')).not.toBe('');
+    expect(await previewPage('imag: x')).toContain('spec: Unrecognized key');
   });
 
   it('keeps the question that could not be answered, and names the fields and the image that there are', async () => {
-    await bringUp();
-    const { text } = await ask(`${keystone}/whatif?spec=${encodeURIComponent('# try\nimag: x')}`);
+    await startReadyKeystone();
+    const { text } = await requestPath(`${keystone}/whatif?spec=${encodeURIComponent('# try\nimag: x')}`);
     expect(text).toContain('# try\nimag: x</textarea>');
     expect(text).toMatch(/<code>[^<]*keystone:2026\.1[^<]*<\/code>/);
     expect(text).toMatch(/<span class="mono">image<\/span><\/td>\s*<td [^>]*>\s*\w/);
@@ -348,9 +368,9 @@ describe('the pages', () => {
     ['release: "2025.2"', 'Ready DBSynced Deployed Bootstrapped Ready'],
     ['deletionPolicy: Delete', 'Ready'],
   ])('says of %s which way it would go', async (spec, states) => {
-    await bringUp();
-    const { text } = await ask(`${keystone}/whatif?spec=${encodeURIComponent(spec)}`);
-    expect(sentenceIn(text, 'active').match(/\b(Ready|DBCreated|DBSynced|Deployed|Bootstrapped)\b/g)).toEqual(
+    await startReadyKeystone();
+    const { text } = await requestPath(`${keystone}/whatif?spec=${encodeURIComponent(spec)}`);
+    expect(pageMessageText(text, 'active').match(/\b(Ready|DBCreated|DBSynced|Deployed|Bootstrapped)\b/g)).toEqual(
       states.split(' '),
     );
   });
@@ -359,22 +379,22 @@ describe('the pages', () => {
     await cloud.start();
     await cloud.apply('Keystone', 'keystone');
     await cloud.clock.advance(30_000);
-    const { text } = await ask(
+    const { text } = await requestPath(
       `${keystone}/whatif?spec=${encodeURIComponent('image: quay.io/openstack.kolla/keystone:new')}`,
     );
-    expect(sentenceIn(text, 'active')).toMatch(mentions('SecretsReady', 'MariaDB/mariadb'));
+    expect(pageMessageText(text, 'active')).toMatch(mentions('SecretsReady', 'MariaDB/mariadb'));
   });
 
   it('lets the diagram be saved from above it, under the name of the resource; not where it shows the past', async () => {
-    await bringUp();
-    const now = (await ask(keystone)).text;
+    await startReadyKeystone();
+    const now = (await requestPath(keystone)).text;
     expect(now).toContain(`href="/api/v1${keystone}/graph.mmd" download="Keystone-keystone.mmd"`);
     expect(now.indexOf(' download=')).toBeLessThan(now.indexOf('class="diagram"'));
-    expect((await ask(`${keystone}?seq=1`)).text).not.toContain(' download=');
+    expect((await requestPath(`${keystone}?seq=1`)).text).not.toContain(' download=');
   });
 
   it('the overview tells all of the last hour, and of what is older a few, saying that there is more', async () => {
-    await bringUp();
+    await startReadyKeystone();
     for (let round = 0; round < 4; round += 1) {
       for (const paused of ['true', null]) {
         const annotations = { 'openstack.k8s.io/paused': paused };
@@ -383,18 +403,18 @@ describe('the pages', () => {
         await cloud.clock.advance(10_000);
       }
     }
-    const lines = async () => [...(await ask('/')).text.matchAll(/<li /g)].length;
-    expect(await lines()).toBeGreaterThan(20);
-    expect((await ask('/')).text).not.toContain('kubectl openstack history -A');
+    const countActivityEntries = async () => [...(await requestPath('/')).text.matchAll(/<li /g)].length;
+    expect(await countActivityEntries()).toBeGreaterThan(20);
+    expect((await requestPath('/')).text).not.toContain('kubectl openstack history -A');
     await cloud.clock.advance(7_200_000);
-    expect(await lines()).toBe(20);
-    expect((await ask('/')).text).toMatch(/\d+[^<]*<code>kubectl openstack history -A</);
+    expect(await countActivityEntries()).toBe(20);
+    expect((await requestPath('/')).text).toMatch(/\d+[^<]*<code>kubectl openstack history -A</);
   });
 
   it('says what is not there', async () => {
-    const { status, text } = await ask('/resources/Keystone/default/absent');
+    const { status, text } = await requestPath('/resources/Keystone/default/absent');
     expect([status, text.includes('default/absent')]).toEqual([404, true]);
-    expect((await ask('/statemachines/cinder')).status).toBe(404);
-    expect((await ask('/elsewhere')).status).toBe(404);
+    expect((await requestPath('/statemachines/cinder')).status).toBe(404);
+    expect((await requestPath('/elsewhere')).status).toBe(404);
   });
 });

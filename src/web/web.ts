@@ -5,37 +5,37 @@ import type { Express, NextFunction, Request, Response } from 'express';
 import { parse as parseYaml } from 'yaml';
 import type { Clock } from '../kube/ports.ts';
 import type { OperatorView } from '../runtime/serving/view.ts';
-import type { Access, DryRun, Reader } from './access/access.ts';
+import type { RequestAuthenticator, DryRunPatch, Authorizer } from './access/access.ts';
 import { mountSignIn } from './access/sign-in.ts';
-import { Turns } from './access/turns.ts';
-import { Problem } from './api/problem.ts';
-import { problemOf, mountApi } from './api/routes.ts';
-import { instanceIn, signalOf, type WebContext } from './context.ts';
-import { loadCoverage, loadDiagrams } from './diagrams.ts';
+import { ConcurrencyLimiter } from './access/turns.ts';
+import { HttpProblemError } from './api/problem.ts';
+import { toHttpProblem, mountHttpApi } from './api/routes.ts';
+import { requireVisibleResource, abortSignalForRequest, type WebContext } from './context.ts';
+import { loadTransitionCoverage, loadDiagrams } from './diagrams.ts';
 import { html } from './html.ts';
-import { Filter } from './instances.ts';
-import { dependencies } from './pages/dependencies.ts';
-import { events } from './pages/events.ts';
-import { help } from './pages/help.ts';
-import { instance, type Asked } from './pages/instance.ts';
-import { list } from './pages/list.ts';
-import { machine, machines } from './pages/machine.ts';
-import { overview } from './pages/overview.ts';
-import { documentFor, type Assets, type Page } from './pages/page.ts';
-import { style } from './pages/style.ts';
-import { whatIf } from './pages/whatif.ts';
-import { sendText } from './send.ts';
-import { Stream } from './stream.ts';
-import { BadQuestion, predict, type Prediction } from './whatif.ts';
+import { ResourceFilter } from './instances.ts';
+import { renderDependenciesPage } from './pages/dependencies.ts';
+import { renderEventsPage } from './pages/events.ts';
+import { renderHelpPage } from './pages/help.ts';
+import { renderResourcePage, type ResourcePathParams } from './pages/instance.ts';
+import { renderResourceListPage } from './pages/list.ts';
+import { renderStateMachinePage, renderStateMachineListPage } from './pages/machine.ts';
+import { renderOverviewPage } from './pages/overview.ts';
+import { renderHtmlDocument, type AssetPaths, type WebPage } from './pages/page.ts';
+import { webUiCss } from './pages/style.ts';
+import { renderPreviewPage } from './pages/whatif.ts';
+import { sendTextResponse } from './send.ts';
+import { ResourceChangeStream } from './stream.ts';
+import { InvalidPreviewError, previewChange, type ChangePreview } from './whatif.ts';
 
-export interface WebOptions {
+export interface WebUiOptions {
   readonly view: OperatorView;
   readonly clock: Clock;
-  readonly access: Access;
+  readonly authenticate: RequestAuthenticator;
   /** With the rights of who asks. */
-  readonly dryRunFor: (request: Request) => DryRun;
+  readonly dryRunFor: (request: Request) => DryRunPatch;
   /** Who asks has to sign in first. */
-  readonly signsIn?: boolean;
+  readonly requiresSignIn?: boolean;
   /** Tells this process from others. */
   readonly epoch: string;
   /** Where the generated diagrams and the script of the pages lie. */
@@ -43,62 +43,77 @@ export interface WebOptions {
 }
 
 /** Pages and API on an express application. `close` ends the streams. */
-export function mountWeb(app: Express, options: WebOptions): { close: () => void } {
-  const { view, clock, access, dryRunFor, epoch, folder } = options;
-  const stream = new Stream({ view, clock, epoch });
+export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: () => void } {
+  const { view, clock, authenticate, dryRunFor, epoch, folder } = options;
+  const stream = new ResourceChangeStream({ view, clock, epoch });
   const diagrams = loadDiagrams(view.kinds, folder);
-  const coverage = loadCoverage(diagrams, folder);
-  const turns = new Turns();
-  const context: WebContext = { view, access, turns, dryRunFor, stream, diagrams, coverage };
+  const coverage = loadTransitionCoverage(diagrams, folder);
+  const limiter = new ConcurrencyLimiter();
+  const context: WebContext = { view, authenticate, limiter, dryRunFor, stream, diagrams, coverage };
   const assets = mountAssets(app, folder);
-  if (options.signsIn === true)
-    mountSignIn(app, clock, access, (request, response, page) => sendPage(request, response, page, assets));
-  mountApi(app, context);
-  const show = (path: string, make: (reader: Reader, request: Request) => Page | Promise<Page>): void => {
+  if (options.requiresSignIn === true)
+    mountSignIn(app, clock, authenticate, (request, response, page) => sendPage(request, response, page, assets));
+  mountHttpApi(app, context);
+  const addPage = (
+    path: string,
+    render: (authorizer: Authorizer, request: Request) => WebPage | Promise<WebPage>,
+  ): void => {
     app.get(path, async (request: Request, response: Response) => {
-      const reader = await access(request);
-      await sendPage(request, response, await turns.take(reader, () => make(reader, request)), assets);
+      const authorizer = await authenticate(request);
+      await sendPage(request, response, await limiter.run(authorizer, () => render(authorizer, request)), assets);
     });
   };
-  show('/', (reader) => overview(context, reader));
-  show('/statemachines', () => machines(context));
-  show('/statemachines/:kind', (reader, request) =>
-    machine(context, reader, String(request.params['kind']), given(request)['overlay'] === 'coverage'),
-  );
-  show('/resources', (reader, request) => {
-    const { after, ...rest } = given(request);
-    const filter = Filter.safeParse(rest);
-    if (!filter.success)
-      throw new Problem(400, 'Invalid filter', filter.error.issues.map(({ message }) => message).join('; '));
-    return list(context, reader, filter.data, after);
-  });
-  show('/resources/:kind/:namespace/:name', (reader, request) => {
-    const seq = given(request)['seq'];
-    return instance(
+  addPage('/', (authorizer) => renderOverviewPage(context, authorizer));
+  addPage('/statemachines', () => renderStateMachineListPage(context));
+  addPage('/statemachines/:kind', (authorizer, request) =>
+    renderStateMachinePage(
       context,
-      reader,
-      request.params as unknown as Asked,
+      authorizer,
+      String(request.params['kind']),
+      getQueryParams(request)['overlay'] === 'coverage',
+    ),
+  );
+  addPage('/resources', (authorizer, request) => {
+    const { after, ...rest } = getQueryParams(request);
+    const filter = ResourceFilter.safeParse(rest);
+    if (!filter.success)
+      throw new HttpProblemError(400, 'Invalid filter', filter.error.issues.map(({ message }) => message).join('; '));
+    return renderResourceListPage(context, authorizer, filter.data, after);
+  });
+  addPage('/resources/:kind/:namespace/:name', (authorizer, request) => {
+    const seq = getQueryParams(request)['seq'];
+    return renderResourcePage(
+      context,
+      authorizer,
+      request.params as unknown as ResourcePathParams,
       seq === undefined ? undefined : Number(seq),
-      signalOf(request),
+      abortSignalForRequest(request),
     );
   });
-  show('/resources/:kind/:namespace/:name/events', (reader, request) =>
-    events(context, reader, request.params as unknown as Asked, signalOf(request)),
+  addPage('/resources/:kind/:namespace/:name/events', (authorizer, request) =>
+    renderEventsPage(
+      context,
+      authorizer,
+      request.params as unknown as ResourcePathParams,
+      abortSignalForRequest(request),
+    ),
   );
-  show('/resources/:kind/:namespace/:name/whatif', async (reader, request) => {
-    const asked = request.params as unknown as Asked;
-    const { spec } = given(request);
-    const answer = spec === undefined ? undefined : await answerTo(context, reader, asked, spec, request);
-    return whatIf(context, reader, asked, spec, answer);
+  addPage('/resources/:kind/:namespace/:name/whatif', async (authorizer, request) => {
+    const params = request.params as unknown as ResourcePathParams;
+    const { spec } = getQueryParams(request);
+    const preview = spec === undefined ? undefined : await previewFromYaml(context, authorizer, params, spec, request);
+    return renderPreviewPage(context, authorizer, params, spec, preview);
   });
-  show('/dependencies', (reader, request) => dependencies(context, reader, given(request)['namespace']));
-  show('/help', () => help());
+  addPage('/dependencies', (authorizer, request) =>
+    renderDependenciesPage(context, authorizer, getQueryParams(request)['namespace']),
+  );
+  addPage('/help', () => renderHelpPage());
   app.use((request: Request, _response: Response, next: NextFunction) => {
-    next(new Problem(404, 'Not found', `The page ${request.path} does not exist.`));
+    next(new HttpProblemError(404, 'Not found', `The page ${request.path} does not exist.`));
   });
   app.use((error: unknown, request: Request, response: Response, next: NextFunction) => {
     if (response.headersSent) return next(error);
-    const { status, title, message } = problemOf(error);
+    const { status, title, message } = toHttpProblem(error);
     if (status === 401) return response.redirect(303, '/sign-in');
     const body = html`<h1>${title}</h1>
       <p>${message}</p>
@@ -110,7 +125,7 @@ export function mountWeb(app: Express, options: WebOptions): { close: () => void
 }
 
 /** Fields that were given a value; a form sends the empty ones too. */
-function given(request: Request): Record<string, string> {
+function getQueryParams(request: Request): Record<string, string> {
   return Object.fromEntries(
     Object.entries(request.query).flatMap(([name, value]) =>
       typeof value === 'string' && value !== '' ? [[name, value]] : [],
@@ -119,68 +134,73 @@ function given(request: Request): Record<string, string> {
 }
 
 /** What would happen, or what is wrong with the question. */
-async function answerTo(
+async function previewFromYaml(
   context: WebContext,
-  reader: Reader,
-  asked: Asked,
+  authorizer: Authorizer,
+  params: ResourcePathParams,
   text: string,
   request: Request,
-): Promise<Prediction | string> {
+): Promise<ChangePreview | string> {
   // First: who may not see it has nothing read for him.
-  const { kind, cr } = instanceIn(context, reader, asked);
+  const { kind, cr } = requireVisibleResource(context, authorizer, params);
   try {
-    const spec = yamlIn(text);
+    const spec = parseSpecYaml(text);
     if (typeof spec !== 'object' || spec === null || Array.isArray(spec))
       return 'The input must be a YAML map of spec fields, such as `replicas: 3`.';
-    return await predict(
-      { view: context.view, reader, dryRun: context.dryRunFor(request) },
+    return await previewChange(
+      { view: context.view, authorizer, dryRun: context.dryRunFor(request) },
       kind,
       cr,
       { spec: spec as Record<string, unknown> },
-      signalOf(request),
+      abortSignalForRequest(request),
     );
   } catch (error) {
-    if (error instanceof Problem) throw error;
-    if (error instanceof BadQuestion) return error.message;
+    if (error instanceof HttpProblemError) throw error;
+    if (error instanceof InvalidPreviewError) return error.message;
     throw error;
   }
 }
 
 /** The parser takes time by the square of the length. */
-const longestText = 2048;
+const maxYamlLength = 2048;
 
 /** What somebody typed. An alias may stand for itself, or for a thousand of its like: there are none here. */
-function yamlIn(text: string): unknown {
-  if (text.length > longestText)
-    throw new BadQuestion(
-      `The input must be at most ${longestText} characters. Enter only the fields to change, or send larger input as JSON to POST /api/v1/…/whatif.`,
+function parseSpecYaml(text: string): unknown {
+  if (text.length > maxYamlLength)
+    throw new InvalidPreviewError(
+      `The input must be at most ${maxYamlLength} characters. Enter only the fields to change, or send larger input as JSON to POST /api/v1/…/whatif.`,
     );
   try {
     return parseYaml(text, { maxAliasCount: 0, logLevel: 'error' });
   } catch (error) {
     if (error instanceof ReferenceError)
-      throw new BadQuestion('YAML aliases (*name) are not supported. Specify each value in full.');
-    throw new BadQuestion(error instanceof Error ? error.message : String(error));
+      throw new InvalidPreviewError('YAML aliases (*name) are not supported. Specify each value in full.');
+    throw new InvalidPreviewError(error instanceof Error ? error.message : String(error));
   }
 }
 
-async function sendPage(request: Request, response: Response, page: Page, assets: Assets): Promise<void> {
+async function sendPage(request: Request, response: Response, page: WebPage, assets: AssetPaths): Promise<void> {
   response.set('Cache-Control', 'no-store');
-  await sendText(request, response, 'html', documentFor(page, assets, response.locals['hasSession'] === true));
+  await sendTextResponse(
+    request,
+    response,
+    'html',
+    renderHtmlDocument(page, assets, response.locals['hasSession'] === true),
+  );
 }
 
 /** Under paths that name their content, so that a browser asks for them once. */
-function mountAssets(app: Express, folder: string): Assets {
+function mountAssets(app: Express, folder: string): AssetPaths {
   const serve = (name: string, type: string, text: string): string => {
     const path = `/assets/${createHash('sha256').update(text).digest('hex').slice(0, 12)}/${name}`;
     app.get(path, (request: Request, response: Response) => {
       response.set('Cache-Control', 'public, max-age=31536000, immutable');
-      return sendText(request, response, type, text);
+      return sendTextResponse(request, response, type, text);
     });
     return path;
   };
   return {
-    style: serve('style.css', 'text/css', style),
+    style: serve('style.css', 'text/css', webUiCss),
     script: serve('client.js', 'text/javascript', readFileSync(join(folder, 'client.js'), 'utf8')),
   };
 }

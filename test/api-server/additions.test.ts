@@ -1,4 +1,7 @@
-import { additionScenarios } from '../scenarios/addition-scenarios.ts';
-import { apiBench, selection } from './api-bench.ts';
+import { registerForeignFieldScenarios } from '../scenarios/addition-scenarios.ts';
+import { startApiServerHarness, scenarioSelection } from './api-bench.ts';
 
-additionScenarios('what others add on a real kube-apiserver', apiBench, { isReal: true, selection });
+registerForeignFieldScenarios('what others add on a real kube-apiserver', startApiServerHarness, {
+  isReal: true,
+  selection: scenarioSelection,
+});

@@ -1,20 +1,20 @@
 import { randomUUID } from 'node:crypto';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { isApiError } from '../../src/kube/errors.ts';
-import { imagePolicyFor } from '../../src/machines/engine/documents/image-policy.ts';
+import { buildImageAdmissionPolicy } from '../../src/machines/engine/documents/image-policy.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { typeOf } from '../scenarios/bench.ts';
+import { resourceTypeOf } from '../scenarios/bench.ts';
 import { applyAll } from './kubectl.ts';
-import { resourceOf } from './refusals.ts';
+import { buildCustomResource } from './refusals.ts';
 
 /** Gives the admission policy this list, and waits until the API server goes by it. */
 export async function allowImages(client: KubeClient, namespace: string, ...images: readonly string[]): Promise<void> {
   const marker = `${randomUUID()}.example`;
-  applyAll(...imagePolicyFor(kinds, [...images, marker].join(', ')));
-  const probe = resourceOf({ kind: 'Memcached', spec: { image: `${marker}/memcached` } }, { namespace });
+  applyAll(...buildImageAdmissionPolicy(kinds, [...images, marker].join(', ')));
+  const probe = buildCustomResource({ kind: 'Memcached', spec: { image: `${marker}/memcached` } }, { namespace });
   for (;;) {
     try {
-      await client.create(typeOf('Memcached'), probe, { dryRun: true });
+      await client.create(resourceTypeOf('Memcached'), probe, { dryRun: true });
       return;
     } catch (error) {
       if (!isApiError(error, 'Invalid')) throw error;

@@ -1,4 +1,4 @@
-import { cloudScenarios } from '../scenarios/cloud-scenarios.ts';
-import { apiBench, selection } from './api-bench.ts';
+import { registerControlPlaneScenarios } from '../scenarios/cloud-scenarios.ts';
+import { startApiServerHarness, scenarioSelection } from './api-bench.ts';
 
-cloudScenarios('whole clouds on a real kube-apiserver', apiBench, selection);
+registerControlPlaneScenarios('whole clouds on a real kube-apiserver', startApiServerHarness, scenarioSelection);

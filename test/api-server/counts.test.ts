@@ -1,31 +1,31 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Scene } from '../scenarios/bench.ts';
+import { ScenarioContext } from '../scenarios/bench.ts';
 import { isNightly } from '../support/tier.ts';
-import { apiBench } from './api-bench.ts';
-import { requests, type Request } from './operator.ts';
+import { startApiServerHarness } from './api-bench.ts';
+import { readOperatorRequests, type AuditedRequest } from './operator.ts';
 
-let bench: Awaited<ReturnType<typeof apiBench>>;
-let scene: Scene;
-let bringUp: Request[];
+let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
+let scene: ScenarioContext;
+let bringUpRequests: AuditedRequest[];
 
 beforeAll(async () => {
-  bench = await apiBench();
-  scene = new Scene(bench, await bench.namespace());
+  harness = await startApiServerHarness();
+  scene = new ScenarioContext(harness, await harness.createNamespace());
   await scene.create('MariaDB', 'mariadb');
   await scene.create('Memcached', 'memcached');
-  await scene.ready('MariaDB', 'mariadb');
-  await scene.ready('Memcached', 'memcached');
+  await scene.waitForReady('MariaDB', 'mariadb');
+  await scene.waitForReady('Memcached', 'memcached');
   await scene.settle();
-  bringUp = await requestsDuring(async () => {
+  bringUpRequests = await requestsDuring(async () => {
     await scene.create('Keystone', 'keystone');
-    await scene.ready('Keystone', 'keystone');
+    await scene.waitForReady('Keystone', 'keystone');
   });
 });
-afterAll(() => bench?.end());
+afterAll(() => harness?.end());
 
 it('sends a fixed set of requests to bring up a Keystone', () => {
-  expect(bringUp.filter(({ code }) => code >= 400)).toEqual([]);
-  expect(withoutProgressReports(bringUp)).toEqual([
+  expect(bringUpRequests.filter(({ code }) => code >= 400)).toEqual([]);
+  expect(withoutProgressReports(bringUpRequests)).toEqual([
     'create secrets/keystone-admin-password',
     'create secrets/keystone-credential-keys',
     'create secrets/keystone-db-password',
@@ -47,7 +47,7 @@ it('sends a fixed set of requests to bring up a Keystone', () => {
 });
 
 it('reports the bring-up in its metrics', async () => {
-  const metrics = await (await fetch(`${bench.operator.url}/metrics`)).text();
+  const metrics = await (await fetch(`${harness.operator.url}/metrics`)).text();
   expect(metrics).toMatch(/openstack_operator_resources\{kind="Keystone",state="Ready"\} [1-9]/);
   expect(metrics).toMatch(/controller_runtime_reconcile_total\{controller="Keystone",result="success"\} [1-9]/);
   expect(metrics).toMatch(
@@ -57,24 +57,25 @@ it('reports the bring-up in its metrics', async () => {
 
 if (isNightly)
   it('sends no request during an idle minute', async () => {
-    expect(await requestsDuring(() => bench.rest(60))).toEqual([]);
+    expect(await requestsDuring(() => harness.sleep(60))).toEqual([]);
   });
 
 it('reverts a changed label with one request', async () => {
   const label = 'app.kubernetes.io/instance';
-  const repair = await requestsDuring(async () => {
+  const repairRequests = await requestsDuring(async () => {
     await scene.patch('Deployment', 'keystone-api', { metadata: { labels: { [label]: 'other' } } });
-    await scene.until(
+    await scene.waitFor(
       'the label is reverted',
-      async () => (await scene.need('Deployment', 'keystone-api')).metadata.labels?.[label] === 'keystone',
+      async () => (await scene.getOrThrow('Deployment', 'keystone-api')).metadata.labels?.[label] === 'keystone',
     );
   });
-  expect(withoutProgressReports(repair)).toEqual(['patch deployments/keystone-api']);
+  expect(withoutProgressReports(repairRequests)).toEqual(['patch deployments/keystone-api']);
 });
 
 /** Returns the operator's requests in the test namespace from the start of `action` until the operator is idle. */
-async function requestsDuring(action: () => Promise<void>): Promise<Request[]> {
-  const inNamespace = (): Request[] => requests().filter(({ namespace }) => namespace === scene.namespace);
+async function requestsDuring(action: () => Promise<void>): Promise<AuditedRequest[]> {
+  const inNamespace = (): AuditedRequest[] =>
+    readOperatorRequests().filter(({ namespace }) => namespace === scene.namespace);
   const before = inNamespace().length;
   await action();
   await scene.settle();
@@ -85,7 +86,7 @@ async function requestsDuring(action: () => Promise<void>): Promise<Request[]> {
  * Omits status updates, Events and updates of the Job history in the password Secret. Their number depends on the speed
  * of the host, so `npm run bench:cloud` measures it instead.
  */
-function withoutProgressReports(all: readonly Request[]): string[] {
+function withoutProgressReports(all: readonly AuditedRequest[]): string[] {
   return all
     .filter(({ resource, subresource }) => resource !== 'events' && subresource !== 'status')
     .map(({ verb, resource, name }) => `${verb} ${resource}/${name}`)

@@ -1,4 +1,7 @@
-import { deletionScenarios } from '../scenarios/deletion-scenarios.ts';
-import { apiBench, selection } from './api-bench.ts';
+import { registerDeletionScenarios } from '../scenarios/deletion-scenarios.ts';
+import { startApiServerHarness, scenarioSelection } from './api-bench.ts';
 
-deletionScenarios('deletion on a real kube-apiserver', apiBench, { isConcurrent: true, selection });
+registerDeletionScenarios('deletion on a real kube-apiserver', startApiServerHarness, {
+  isConcurrent: true,
+  selection: scenarioSelection,
+});

@@ -1,7 +1,7 @@
 import { ApiError } from '../../src/kube/errors.ts';
-import { admitCustom } from '../../src/sandbox/schema/custom.ts';
-import { definitionOf, kindOf, resourceOf } from './refusals.ts';
-import { type Schema, schemaOf } from './refusals/places.ts';
+import { admitCustomResource } from '../../src/sandbox/schema/custom.ts';
+import { getCrdForKind, getKindDefinition, buildCustomResource } from './refusals.ts';
+import { type OpenApiSchema, getCrdSchema } from './refusals/places.ts';
 
 type Spec = Readonly<Record<string, unknown>>;
 
@@ -18,7 +18,7 @@ const QUANTITIES = [0, 2, '0.5', '1500m', '1e3', '0.0001', 1_073_741_824, '1024M
 const SMALL_INTEGERS = [1, 2, 3, 4, 5];
 
 /** The other fields that an object needs to be valid, by the name of the object. */
-const INITIAL_VALUES: Readonly<Record<string, (schema: Schema) => unknown>> = {
+const INITIAL_VALUES: Readonly<Record<string, (schema: OpenApiSchema) => unknown>> = {
   tls: () => ({ caSecretName: 'ca' }),
   public: () => ({ domains: ['cloud.example.org'] }),
   gateway: () => ({ name: 'public' }),
@@ -35,12 +35,12 @@ const INITIAL_VALUES: Readonly<Record<string, (schema: Schema) => unknown>> = {
  * @throws If the CRD rejects all test values of a field.
  */
 export function specsCoveringAllFields(kind: string): Spec[] {
-  const schema = schemaOf(definitionOf(kind)).properties?.['spec'] ?? {};
+  const schema = getCrdSchema(getCrdForKind(kind)).properties?.['spec'] ?? {};
   const all = assignmentsIn(schema, []);
   const covered = new Set<Assignment>();
   const specs: Spec[] = [];
   for (;;) {
-    let spec = (kindOf({ kind }).declaration.minimal ?? {}) as Spec;
+    let spec = (getKindDefinition({ kind }).declaration.minimalSpec ?? {}) as Spec;
     const assignedFields = new Set<string>();
     const assignAll = (candidates: readonly Assignment[]): void => {
       for (const assignment of candidates) {
@@ -72,13 +72,13 @@ function fieldOf({ path }: Assignment): string {
   return path.join('.');
 }
 
-function assignmentsIn(schema: Schema, path: Assignment['path']): Assignment[] {
+function assignmentsIn(schema: OpenApiSchema, path: Assignment['path']): Assignment[] {
   if (schema.items !== undefined) return assignmentsIn(schema.items, [...path, 0]);
   if (schema.properties === undefined) return valuesOf(schema).map((value) => ({ path, value }));
   return Object.entries(schema.properties).flatMap(([name, property]) => assignmentsIn(property, [...path, name]));
 }
 
-function valuesOf(schema: Schema): readonly unknown[] {
+function valuesOf(schema: OpenApiSchema): readonly unknown[] {
   if ('x-kubernetes-int-or-string' in schema) return QUANTITIES;
   if (schema.type === 'boolean') return [false, true];
   const { minimum, maximum } = schema;
@@ -86,7 +86,7 @@ function valuesOf(schema: Schema): readonly unknown[] {
   return [minimum, ...SMALL_INTEGERS.filter((value) => minimum < value && value < maximum), maximum];
 }
 
-function withValue(current: unknown, schema: Schema, { path: [name, ...path], value }: Assignment): unknown {
+function withValue(current: unknown, schema: OpenApiSchema, { path: [name, ...path], value }: Assignment): unknown {
   if (name === undefined) return value;
   if (name === 0) return [withValue((current as unknown[] | undefined)?.[0], schema.items ?? {}, { path, value })];
   const property = schema.properties?.[name] ?? {};
@@ -96,7 +96,12 @@ function withValue(current: unknown, schema: Schema, { path: [name, ...path], va
 
 function isValid(kind: string, spec: Spec): boolean {
   try {
-    admitCustom(definitionOf(kind), kindOf({ kind }).type, resourceOf({ kind, spec }), undefined);
+    admitCustomResource(
+      getCrdForKind(kind),
+      getKindDefinition({ kind }).type,
+      buildCustomResource({ kind, spec }),
+      undefined,
+    );
     return true;
   } catch (error) {
     if (error instanceof ApiError && error.reason === 'Invalid') return false;

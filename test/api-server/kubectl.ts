@@ -1,22 +1,22 @@
 import { execFileSync } from 'node:child_process';
-import { place } from './operator.ts';
+import { testClusterEnv } from './operator.ts';
 
 /** What kubectl says, with all rights. */
 export function kubectl(...args: string[]): string {
-  return asked(args);
+  return runKubectl(args);
 }
 
 /** As `kubectl apply`, with all rights. */
 export function applyAll(...items: readonly object[]): void {
-  asked(['apply', '-f', '-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
+  runKubectl(['apply', '-f', '-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
 }
 
 /** Those of them that are there. */
 export function deleteAll(...items: readonly object[]): void {
-  asked(['delete', '--ignore-not-found', '-f', '-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
+  runKubectl(['delete', '--ignore-not-found', '-f', '-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
 }
 
-function asked(args: readonly string[], input?: string): string {
+function runKubectl(args: readonly string[], input?: string): string {
   const options = { encoding: 'utf8', ...(input === undefined ? {} : { input }) } as const;
-  return execFileSync(place('KUBECTL'), ['--kubeconfig', place('KUBECONFIG'), ...args], options);
+  return execFileSync(testClusterEnv('KUBECTL'), ['--kubeconfig', testClusterEnv('KUBECONFIG'), ...args], options);
 }

@@ -3,10 +3,10 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
-import { at, conditionOf, Scene } from '../scenarios/bench.ts';
+import { valueAtPath, conditionOf, ScenarioContext } from '../scenarios/bench.ts';
 import { mentioning } from '../support/messages.ts';
-import { nodeOf, placement, taint, templateGeneration } from '../support/node-cloud.ts';
-import { apiBench } from './api-bench.ts';
+import { nodeOf, pinToNode, computeNodeTaint, templateGeneration } from '../support/node-cloud.ts';
+import { startApiServerHarness } from './api-bench.ts';
 import { kubectl } from './kubectl.ts';
 import { OperatorProcess } from './operator.ts';
 
@@ -15,18 +15,18 @@ const [reachable, lost] = [nodes.slice(0, 3), 'compute-4'];
 const daemonSets = ['c-nova-compute', 'c-neutron-metadata-agent', 'c-ovn-controller', 'c-ovn-ovs'];
 const TIMEOUT_SECONDS = 400;
 
-let bench: Awaited<ReturnType<typeof apiBench>>;
+let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
 beforeAll(async () => {
-  bench = await apiBench(new OperatorProcess(undefined, { flags: ['--allow-privileged'] }));
+  harness = await startApiServerHarness(new OperatorProcess(undefined, { flags: ['--allow-privileged'] }));
 });
 afterAll(async () => {
-  await bench.end();
+  await harness.end();
   kubectl('delete', 'node', ...nodes, '--ignore-not-found');
 });
 
 /** Starts the control plane `c` with four compute nodes. Only its DaemonSets run on them. */
-async function startCloud(): Promise<Scene> {
-  const scene = new Scene(bench, await bench.namespace());
+async function startControlPlane(): Promise<ScenarioContext> {
+  const scene = new ScenarioContext(harness, await harness.createNamespace());
   const { namespace } = scene;
   kubectl('label', '--overwrite', 'namespace', namespace, 'pod-security.kubernetes.io/enforce=privileged');
   for (const name of nodes) {
@@ -37,11 +37,13 @@ async function startCloud(): Promise<Scene> {
       'openstack.k8s.io/compute': `${namespace}.c-nova`,
     };
     const metadata = { ...node.metadata, labels };
-    await bench.client.create(Builtin.Node, { ...node, metadata, spec: { taints: [taint] } });
+    await harness.client.create(Builtin.Node, { ...node, metadata, spec: { taints: [computeNodeTaint] } });
   }
-  const block = placement('kwok-0');
-  await scene.create('OpenStackControlPlane', 'c', { spec: { ovnNetwork: block, neutron: block, nova: block } });
-  await scene.ready('OpenStackControlPlane', 'c', TIMEOUT_SECONDS);
+  const scheduling = pinToNode('kwok-0');
+  await scene.create('OpenStackControlPlane', 'c', {
+    spec: { ovnNetwork: scheduling, neutron: scheduling, nova: scheduling },
+  });
+  await scene.waitForReady('OpenStackControlPlane', 'c', TIMEOUT_SECONDS);
   return scene;
 }
 
@@ -51,12 +53,12 @@ function setReachable(name: string, isReachable: boolean): void {
 }
 
 it('rolls out all DaemonSets past a lost node, counts the node, and updates it when it returns', async () => {
-  const scene = await startCloud();
+  const scene = await startControlPlane();
   const generations = () =>
-    Promise.all(daemonSets.map(async (name) => templateGeneration(await scene.need('DaemonSet', name))));
+    Promise.all(daemonSets.map(async (name) => templateGeneration(await scene.getOrThrow('DaemonSet', name))));
   const before = await generations();
-  const untilUpdatedOn = (expected: readonly string[]) =>
-    scene.until(
+  const waitForUpdateOn = (expected: readonly string[]) =>
+    scene.waitFor(
       `the DaemonSets are updated on ${expected.join(', ')}`,
       async () => {
         const [current, pods] = [await generations(), await scene.list('Pod', 'pod-template-generation')];
@@ -72,21 +74,21 @@ it('rolls out all DaemonSets past a lost node, counts the node, and updates it w
       },
       TIMEOUT_SECONDS,
     );
-  const untilComputes = (count: string) =>
-    scene.until(`the control plane has ${count} computes`, async () => {
-      return at(await scene.need('OpenStackControlPlane', 'c'), 'status.computes') === count;
+  const waitForComputeCount = (count: string) =>
+    scene.waitFor(`the control plane has ${count} computes`, async () => {
+      return valueAtPath(await scene.getOrThrow('OpenStackControlPlane', 'c'), 'status.computes') === count;
     });
 
   setReachable(lost, false);
   kubectl('wait', '--for=condition=Ready=Unknown', `node/${lost}`, '--timeout=180s');
   await scene.patch('Nova', 'c-nova', { metadata: { annotations: { [Annotation.rotate]: 'service-password=1' } } });
-  const tolerations = [...placement('kwok-0').tolerations, { key: 'another', operator: 'Exists' }];
+  const tolerations = [...pinToNode('kwok-0').tolerations, { key: 'another', operator: 'Exists' }];
   await scene.patch('OpenStackControlPlane', 'c', { spec: { ovnNetwork: { tolerations }, neutron: { tolerations } } });
-  await untilUpdatedOn(reachable);
-  await scene.ready('OpenStackControlPlane', 'c', TIMEOUT_SECONDS);
-  await untilComputes('3/4');
+  await waitForUpdateOn(reachable);
+  await scene.waitForReady('OpenStackControlPlane', 'c', TIMEOUT_SECONDS);
+  await waitForComputeCount('3/4');
   for (const type of ['ComputesAvailable', 'ChassisAvailable']) {
-    expect(conditionOf(await scene.need('OpenStackControlPlane', 'c'), type)).toMatchObject({
+    expect(conditionOf(await scene.getOrThrow('OpenStackControlPlane', 'c'), type)).toMatchObject({
       reason: 'NodeUnreachable',
       message: mentioning(3, 4, `Node/${lost}`),
     });
@@ -95,20 +97,22 @@ it('rolls out all DaemonSets past a lost node, counts the node, and updates it w
   // The replacement Pod stays Pending, so only the Node shows why it is not ready.
   const onLostNode = ['-l', 'app.kubernetes.io/component=compute-node', '--field-selector', `spec.nodeName=${lost}`];
   kubectl('-n', scene.namespace, 'delete', 'pod', ...onLostNode, '--force', '--wait=false');
-  await scene.until('the Pod on the lost node is recreated', async () => {
+  await scene.waitFor('the Pod on the lost node is recreated', async () => {
     const pods = await scene.list('Pod', 'app.kubernetes.io/component=compute-node');
-    return pods.some((pod) => nodeOf(pod) === lost && at(pod, 'status.phase') === 'Pending');
+    return pods.some((pod) => nodeOf(pod) === lost && valueAtPath(pod, 'status.phase') === 'Pending');
   });
   await scene.settle();
-  await scene.ready('OpenStackControlPlane', 'c');
-  const metrics = await (await fetch(`${bench.operator.url}/metrics`)).text();
+  await scene.waitForReady('OpenStackControlPlane', 'c');
+  const metrics = await (await fetch(`${harness.operator.url}/metrics`)).text();
   expect(metrics).toContain(`name="c-nova",node="${lost}"} 1`);
 
   setReachable(lost, true);
-  await untilUpdatedOn(nodes);
-  await untilComputes('4/4');
-  await scene.ready('OpenStackControlPlane', 'c');
-  expect(at(await scene.need('DaemonSet', 'c-nova-compute'), 'spec.updateStrategy.rollingUpdate')).toMatchObject({
+  await waitForUpdateOn(nodes);
+  await waitForComputeCount('4/4');
+  await scene.waitForReady('OpenStackControlPlane', 'c');
+  expect(
+    valueAtPath(await scene.getOrThrow('DaemonSet', 'c-nova-compute'), 'spec.updateStrategy.rollingUpdate'),
+  ).toMatchObject({
     maxUnavailable: 1,
   });
 });

@@ -1,30 +1,30 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { at, conditionOf, Scene } from '../scenarios/bench.ts';
-import { apiBench } from './api-bench.ts';
+import { valueAtPath, conditionOf, ScenarioContext } from '../scenarios/bench.ts';
+import { startApiServerHarness } from './api-bench.ts';
 import { applyAll, kubectl } from './kubectl.ts';
 
 const name = `mirror-${process.pid}`;
-const policies = 'mutatingadmissionpolicies,mutatingadmissionpolicybindings';
-let bench: Awaited<ReturnType<typeof apiBench>>;
-let scene: Scene;
+const policyTypes = 'mutatingadmissionpolicies,mutatingadmissionpolicybindings';
+let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
+let scene: ScenarioContext;
 
 beforeAll(async () => {
-  bench = await apiBench();
-  scene = new Scene(bench, await bench.namespace());
+  harness = await startApiServerHarness();
+  scene = new ScenarioContext(harness, await harness.createNamespace());
 });
 
 afterAll(async () => {
-  kubectl('delete', policies, name, '--ignore-not-found');
-  await bench.end();
+  kubectl('delete', policyTypes, name, '--ignore-not-found');
+  await harness.end();
 });
 
 /** Takes the images of all Deployments of the namespace from a mirror. */
-function mirror(namespace: string): void {
+function installMirrorPolicy(namespace: string): void {
   const image = 'object.spec.template.spec.containers[0].image';
   const value = `${image}.replace("quay.io/openstack.kolla", "mirror.example/kolla")`;
   const expression = `[JSONPatch{op: "replace", path: "/spec/template/spec/containers/0/image", value: ${value}}]`;
-  const of = { apiVersion: 'admissionregistration.k8s.io/v1', metadata: { name } };
+  const common = { apiVersion: 'admissionregistration.k8s.io/v1', metadata: { name } };
   const namespaceSelector = { matchLabels: { 'kubernetes.io/metadata.name': namespace } };
   const rule = {
     apiGroups: ['apps'],
@@ -34,7 +34,7 @@ function mirror(namespace: string): void {
   };
   applyAll(
     {
-      ...of,
+      ...common,
       kind: 'MutatingAdmissionPolicy',
       spec: {
         matchConstraints: { namespaceSelector, resourceRules: [rule] },
@@ -43,17 +43,17 @@ function mirror(namespace: string): void {
         mutations: [{ patchType: 'JSONPatch', jsonPatch: { expression } }],
       },
     },
-    { ...of, kind: 'MutatingAdmissionPolicyBinding', spec: { policyName: name } },
+    { ...common, kind: 'MutatingAdmissionPolicyBinding', spec: { policyName: name } },
   );
 }
 
 /** A Deployment as the server would store it. */
-async function tried(): Promise<KubeObject> {
+async function dryRunDeployment(): Promise<KubeObject> {
   const labels = { app: 'tried' };
   const containers = [{ name: 'a', image: 'quay.io/openstack.kolla/a' }];
   const spec = { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers } } };
   const metadata = { name: 'tried', namespace: scene.namespace };
-  return bench.client.create(
+  return harness.client.create(
     Builtin.Deployment,
     { apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec },
     { dryRun: true },
@@ -61,20 +61,22 @@ async function tried(): Promise<KubeObject> {
 }
 
 it('a policy that takes images from a mirror is told and not fought, and nothing of it stays when it goes', async () => {
-  mirror(scene.namespace);
-  await scene.until('the policy is at work', async () => JSON.stringify(await tried()).includes('mirror.example'));
+  installMirrorPolicy(scene.namespace);
+  await scene.waitFor('the policy is at work', async () =>
+    JSON.stringify(await dryRunDeployment()).includes('mirror.example'),
+  );
   await scene.create('Memcached', 'memcached', { spec: {} });
-  const stalled = async () => conditionOf(await scene.need('Memcached', 'memcached'), 'Stalled');
-  await scene.until('it is told', async () => (await stalled())?.reason === 'Overridden');
-  expect((await stalled())?.message).toMatch(/--image-prefix mirror\.example\/kolla(?![\w/])/);
-  const writes = async (): Promise<number> =>
-    (await bench.writes(scene.namespace)).filter((write) => write.endsWith(' Deployment/memcached')).length;
-  const before = await writes();
+  const stalledCondition = async () => conditionOf(await scene.getOrThrow('Memcached', 'memcached'), 'Stalled');
+  await scene.waitFor('it is told', async () => (await stalledCondition())?.reason === 'Overridden');
+  expect((await stalledCondition())?.message).toMatch(/--image-prefix mirror\.example\/kolla(?![\w/])/);
+  const countWrites = async (): Promise<number> =>
+    (await harness.writes(scene.namespace)).filter((write) => write.endsWith(' Deployment/memcached')).length;
+  const before = await countWrites();
   expect(before).toBeLessThan(6);
   await scene.settle();
-  expect(await writes()).toBe(before);
-  kubectl('delete', policies, name);
-  await scene.ready('Memcached', 'memcached');
-  const image = at(await scene.need('Deployment', 'memcached'), 'spec.template.spec.containers.0.image');
+  expect(await countWrites()).toBe(before);
+  kubectl('delete', policyTypes, name);
+  await scene.waitForReady('Memcached', 'memcached');
+  const image = valueAtPath(await scene.getOrThrow('Deployment', 'memcached'), 'spec.template.spec.containers.0.image');
   expect(image).toContain('quay.io/openstack.kolla/memcached');
 });

@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
-import { Scene } from '../scenarios/bench.ts';
-import { accountKubeconfig } from '../support/real-cluster.ts';
-import { apiBench } from './api-bench.ts';
+import { ScenarioContext } from '../scenarios/bench.ts';
+import { createOperatorKubeconfig } from '../support/real-cluster.ts';
+import { startApiServerHarness } from './api-bench.ts';
 import { applyAll, kubectl } from './kubectl.ts';
-import { OperatorProcess, place, requests } from './operator.ts';
+import { OperatorProcess, testClusterEnv, readOperatorRequests } from './operator.ts';
 
 const namespace = `alone-${process.pid}`;
-const account = `system:serviceaccount:${namespace}:openstack-operator`;
-let bench: Awaited<ReturnType<typeof apiBench>>;
+const serviceAccount = `system:serviceaccount:${namespace}:openstack-operator`;
+let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
 
 /** As docs/installation/namespace-scoped.md says it: a kustomization with the name of the namespace, and nothing else. */
 function install(): void {
@@ -27,48 +27,52 @@ beforeAll(async () => {
   const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
   applyAll({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace, labels } });
   install();
-  const kubeconfig = accountKubeconfig(place('CLUSTER'), namespace);
-  bench = await apiBench(new OperatorProcess(undefined, { namespace, kubeconfig, only: namespace }));
+  const kubeconfig = createOperatorKubeconfig(testClusterEnv('CLUSTER'), namespace);
+  harness = await startApiServerHarness(
+    new OperatorProcess(undefined, { namespace, kubeconfig, watchNamespace: namespace }),
+  );
 });
-afterAll(() => bench?.end());
+afterAll(() => harness?.end());
 
 describe('an operator with the Role of one namespace and no other right', () => {
   it('may read and change nothing elsewhere', () => {
-    const may = (...asked: string[]): string => {
+    const canI = (...args: string[]): string => {
       try {
-        return kubectl('auth', 'can-i', ...asked, '--as', account).trim();
+        return kubectl('auth', 'can-i', ...args, '--as', serviceAccount).trim();
       } catch (error) {
         return String((error as { stdout?: unknown }).stdout).trim();
       }
     };
-    expect(may('get', 'secrets', '-n', namespace)).toBe('yes');
-    expect(may('get', 'secrets', '-n', 'default')).toBe('no');
-    expect(may('list', 'secrets', '-A')).toBe('no');
-    expect(may('create', 'deployments.apps', '-n', 'kube-system')).toBe('no');
-    expect(may('get', 'namespaces')).toBe('no');
+    expect(canI('get', 'secrets', '-n', namespace)).toBe('yes');
+    expect(canI('get', 'secrets', '-n', 'default')).toBe('no');
+    expect(canI('list', 'secrets', '-A')).toBe('no');
+    expect(canI('create', 'deployments.apps', '-n', 'kube-system')).toBe('no');
+    expect(canI('get', 'namespaces')).toBe('no');
   });
 
   it.each(['Delete', 'Retain'])('brings a cloud up, mends it, and with %s lets it go to the last', async (policy) => {
-    const scene = new Scene(bench, namespace);
+    const scene = new ScenarioContext(harness, namespace);
     const [storageClass] = (await scene.list('StorageClass')).map(({ metadata }) => metadata.name);
     const spec = { deletionPolicy: policy };
     const storage = { size: '1Gi', storageClassName: storageClass };
-    await scene.cloud({ mariadb: { ...spec, storage }, memcached: spec, keystone: spec });
+    await scene.createKeystoneStack({ mariadb: { ...spec, storage }, memcached: spec, keystone: spec });
     await scene.delete('Deployment', 'keystone-api');
-    await scene.until('it is there again', async () => (await scene.get('Deployment', 'keystone-api')) !== undefined);
-    await scene.ready('Keystone', 'keystone');
+    await scene.waitFor('it is there again', async () => (await scene.get('Deployment', 'keystone-api')) !== undefined);
+    await scene.waitForReady('Keystone', 'keystone');
     for (const kind of ['Keystone', 'Memcached', 'MariaDB']) await scene.delete(kind, kind.toLowerCase());
-    for (const kind of ['Keystone', 'Memcached', 'MariaDB']) await scene.gone(kind, kind.toLowerCase());
-    const ours = `${Label.managedBy}=${MANAGED_BY}`;
-    const left = async (): Promise<string[]> => {
+    for (const kind of ['Keystone', 'Memcached', 'MariaDB']) await scene.waitForDeletion(kind, kind.toLowerCase());
+    const managedSelector = `${Label.managedBy}=${MANAGED_BY}`;
+    const remainingKinds = async (): Promise<string[]> => {
       const kinds = ['Service', 'Deployment', 'StatefulSet', 'Job', 'Secret', 'PersistentVolumeClaim'];
-      const lists = await Promise.all(kinds.map((kind) => scene.list(kind, ours)));
+      const lists = await Promise.all(kinds.map((kind) => scene.list(kind, managedSelector)));
       return lists.flat().map(({ kind }) => kind);
     };
-    const data = policy === 'Delete' ? [] : ['Secret', 'PersistentVolumeClaim'];
-    await scene.until('what is left is data', async () => (await left()).every((kind) => data.includes(kind)));
-    expect(new Set(await left())).toEqual(new Set(data));
-    const denied = requests(namespace).filter(({ code }) => code === 403);
+    const retainedKinds = policy === 'Delete' ? [] : ['Secret', 'PersistentVolumeClaim'];
+    await scene.waitFor('what is left is data', async () =>
+      (await remainingKinds()).every((kind) => retainedKinds.includes(kind)),
+    );
+    expect(new Set(await remainingKinds())).toEqual(new Set(retainedKinds));
+    const denied = readOperatorRequests(namespace).filter(({ code }) => code === 403);
     // Whether these are being deleted: it asks, and goes on without an answer.
     expect(new Set(denied.map(({ verb, resource }) => `${verb} ${resource}`))).toEqual(
       new Set(['get namespaces', 'get customresourcedefinitions']),
@@ -76,15 +80,15 @@ describe('an operator with the Role of one namespace and no other right', () => 
   });
 
   it('goes with its namespace once the finalizers are taken off by hand', async () => {
-    const scene = new Scene(bench, namespace);
+    const scene = new ScenarioContext(harness, namespace);
     await scene.create('Memcached', 'memcached');
-    await scene.ready('Memcached', 'memcached');
-    await bench.operator.stop();
+    await scene.waitForReady('Memcached', 'memcached');
+    await harness.operator.stop();
     kubectl('delete', 'namespace', namespace, '--wait=false');
-    await scene.until('all of the operator is gone', async () => (await scene.list('Deployment')).length === 0);
+    await scene.waitFor('all of the operator is gone', async () => (await scene.list('Deployment')).length === 0);
     expect(await scene.get('Memcached', 'memcached')).toBeDefined();
     for (const name of kubectl('get', 'openstack', '-n', namespace, '-o', 'name').trim().split('\n'))
       kubectl('patch', '-n', namespace, name, '--type=merge', '-p', '{"metadata":{"finalizers":null}}');
-    await scene.gone('Namespace', namespace);
+    await scene.waitForDeletion('Namespace', namespace);
   });
 });

@@ -2,7 +2,9 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
 /** Where the suite's set-up put the cluster. */
-export function place(variable: 'CLUSTER' | 'KUBECONFIG' | 'KUBECTL' | 'AUDIT_LOG' | 'OPERATOR_KUBECONFIG'): string {
+export function testClusterEnv(
+  variable: 'CLUSTER' | 'KUBECONFIG' | 'KUBECTL' | 'AUDIT_LOG' | 'OPERATOR_KUBECONFIG',
+): string {
   const value = process.env[`TEST_${variable}`];
   if (value === undefined)
     throw new Error(`TEST_${variable} is not set. Run this test with \`npm run test:integration\`.`);
@@ -18,20 +20,20 @@ interface OperatorOptions {
   /** Besides those that it needs here. */
   readonly flags?: readonly string[];
   /** The one namespace that it looks after. */
-  readonly only?: string;
+  readonly watchNamespace?: string;
 }
 
 /** The operator as a process of its own, under its own account. */
 export class OperatorProcess {
-  readonly #program: readonly string[];
+  readonly #nodeArgs: readonly string[];
   readonly #options: OperatorOptions;
   #child: ChildProcess | undefined;
   #output = '';
   #url = '';
 
   /** What Node runs, with its flags; by default the source. */
-  constructor(program: readonly string[] = ['src/main.ts'], options: OperatorOptions = {}) {
-    this.#program = program;
+  constructor(nodeArgs: readonly string[] = ['src/main.ts'], options: OperatorOptions = {}) {
+    this.#nodeArgs = nodeArgs;
     this.#options = options;
   }
 
@@ -40,16 +42,16 @@ export class OperatorProcess {
     const {
       leaderElect = false,
       namespace,
-      only,
-      kubeconfig = place('OPERATOR_KUBECONFIG'),
+      watchNamespace,
+      kubeconfig = testClusterEnv('OPERATOR_KUBECONFIG'),
       flags = [],
     } = this.#options;
     const args = [
-      ...this.#program,
+      ...this.#nodeArgs,
       '--kubeconfig',
       kubeconfig,
       ...(namespace === undefined ? [] : ['--operator-namespace', namespace]),
-      ...(only === undefined ? [] : ['--namespace', only]),
+      ...(watchNamespace === undefined ? [] : ['--namespace', watchNamespace]),
       ...(leaderElect ? [] : ['--leader-elect=false']),
       '--http-port',
       '0',
@@ -60,20 +62,21 @@ export class OperatorProcess {
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
     this.#child = child;
     this.#output = '';
-    const keep = (chunk: Buffer): void => void (this.#output = (this.#output + chunk.toString()).slice(-20_000));
-    child.stdout.on('data', keep);
-    child.stderr.on('data', keep);
-    let isUp = false;
+    const appendOutput = (chunk: Buffer): void =>
+      void (this.#output = (this.#output + chunk.toString()).slice(-20_000));
+    child.stdout.on('data', appendOutput);
+    child.stderr.on('data', appendOutput);
+    let isServing = false;
     await new Promise<void>((resolve, reject) => {
       child.stdout.on('data', () => {
         const address = /\bhttp=(http:\/\/[0-9.:]+)/.exec(this.#output)?.[1];
         if (address === undefined) return;
-        isUp = true;
+        isServing = true;
         this.#url = address;
         resolve();
       });
       child.once('exit', (code, signal) => {
-        if (isUp && leaderElect && code === 1) void this.start();
+        if (isServing && leaderElect && code === 1) void this.start();
         else reject(new Error(`the operator ended (${code ?? signal}):\n${this.#output}`));
       });
     });
@@ -99,11 +102,11 @@ export class OperatorProcess {
 
   /** SIGKILL: nothing of it is left to tidy up. */
   async kill(): Promise<void> {
-    await this.#end('SIGKILL');
+    await this.#terminate('SIGKILL');
   }
 
   async stop(): Promise<void> {
-    await this.#end('SIGTERM');
+    await this.#terminate('SIGTERM');
   }
 
   get pid(): number {
@@ -112,45 +115,45 @@ export class OperatorProcess {
 
   /** Resident memory in MiB. */
   residentMiB(): number {
-    return this.#memory('VmRSS');
+    return this.#readMemoryMiB('VmRSS');
   }
 
   /** The most that it has been since it was started. */
-  mostMiB(): number {
-    return this.#memory('VmHWM');
+  peakResidentMiB(): number {
+    return this.#readMemoryMiB('VmHWM');
   }
 
-  #memory(field: string): number {
+  #readMemoryMiB(field: string): number {
     const status = readFileSync(`/proc/${this.#child?.pid}/status`, 'utf8');
     return Number(new RegExp(`${field}:\\s+(\\d+) kB`).exec(status)?.[1] ?? 0) / 1024;
   }
 
-  async #end(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+  async #terminate(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
     const child = this.#child;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
-    const ended = new Promise((resolve) => child.once('exit', resolve));
+    const exited = new Promise((resolve) => child.once('exit', resolve));
     child.kill(signal);
-    await ended;
+    await exited;
   }
 }
 
-export interface Request {
+export interface AuditedRequest {
   readonly verb: string;
   readonly resource: string;
   readonly subresource: string;
   readonly namespace: string;
   readonly name: string;
   readonly code: number;
-  readonly at: number;
+  readonly timestampMs: number;
 }
 
 /**
  * Every request of the operator, of the one in this namespace, that the API server answered, in order; lists, watches
  * and Leases apart.
  */
-export function requests(namespace = 'openstack-operator'): Request[] {
-  const all: Request[] = [];
-  for (const line of readFileSync(place('AUDIT_LOG'), 'utf8').split('\n')) {
+export function readOperatorRequests(namespace = 'openstack-operator'): AuditedRequest[] {
+  const all: AuditedRequest[] = [];
+  for (const line of readFileSync(testClusterEnv('AUDIT_LOG'), 'utf8').split('\n')) {
     if (!line.includes(`serviceaccount:${namespace}:openstack-operator`)) continue;
     let entry: AuditEntry;
     try {
@@ -171,7 +174,7 @@ export function requests(namespace = 'openstack-operator'): Request[] {
       namespace: entry.objectRef?.namespace ?? '',
       name: entry.objectRef?.name ?? '',
       code: entry.responseStatus?.code ?? 0,
-      at: Date.parse(entry.stageTimestamp),
+      timestampMs: Date.parse(entry.stageTimestamp),
     });
   }
   return all;
@@ -185,6 +188,6 @@ interface AuditEntry {
   responseStatus?: { code?: number };
 }
 
-export function isWrite(request: Request): boolean {
+export function isWriteRequest(request: AuditedRequest): boolean {
   return request.verb !== 'get';
 }

@@ -2,26 +2,30 @@ import { randomUUID } from 'node:crypto';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/config.ts';
 import { systemClock as clock } from '../../src/runtime/system.ts';
-import type { Scene } from '../scenarios/bench.ts';
-import { accountKubeconfig, userKubeconfig } from '../support/real-cluster.ts';
+import type { ScenarioContext } from '../scenarios/bench.ts';
+import { createOperatorKubeconfig, createUserKubeconfig } from '../support/real-cluster.ts';
 import { applyAll, kubectl } from './kubectl.ts';
-import { OperatorProcess, place } from './operator.ts';
+import { OperatorProcess, testClusterEnv } from './operator.ts';
 
-const rbac = 'rbac.authorization.k8s.io';
+const rbacGroup = 'rbac.authorization.k8s.io';
 
 /** Somebody with a certificate of his own, who may do this in the scene's namespace, and nothing else anywhere. */
-export async function personWho(scene: Scene, verb: string, resource: string): Promise<HttpKubeClient> {
+export async function createUserWithPermission(
+  scene: ScenarioContext,
+  verb: string,
+  resource: string,
+): Promise<HttpKubeClient> {
   const name = `person-${randomUUID().slice(0, 8)}`;
   const [plural = '', ...group] = resource.split('.');
   const rules = [{ verbs: [verb], apiGroups: [group.join('.')], resources: [plural] }];
-  applyAll(...role(scene.namespace, name, rules, { apiGroup: rbac, kind: 'User', name }));
-  const kubeconfig = userKubeconfig(place('CLUSTER'), name);
+  applyAll(...roleWithBinding(scene.namespace, name, rules, { apiGroup: rbacGroup, kind: 'User', name }));
+  const kubeconfig = createUserKubeconfig(testClusterEnv('CLUSTER'), name);
   // The API server learns of a Role a moment later.
-  await scene.until(`${name} may ${verb} ${resource}`, async () => isAllowed(name, scene, verb, resource));
+  await scene.waitFor(`${name} may ${verb} ${resource}`, async () => isAllowed(name, scene, verb, resource));
   return new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig }), { clock });
 }
 
-function isAllowed(name: string, { namespace }: Scene, verb: string, resource: string): boolean {
+function isAllowed(name: string, { namespace }: ScenarioContext, verb: string, resource: string): boolean {
   try {
     return kubectl('auth', 'can-i', verb, resource, '-n', namespace, '--as', name).startsWith('yes');
   } catch {
@@ -31,30 +35,30 @@ function isAllowed(name: string, { namespace }: Scene, verb: string, resource: s
 }
 
 /** Another operator, installed in this namespace with all the rights that the first one has. */
-export function secondOperator(namespace: string): OperatorProcess {
+export function installSecondOperator(namespace: string): OperatorProcess {
   const name = 'openstack-operator';
   const account = { kind: 'ServiceAccount', name, namespace };
   const { rules } = JSON.parse(kubectl('get', 'role', name, '-n', name, '-o', 'json')) as { rules: object[] };
   applyAll(
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
     { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name, namespace } },
-    ...role(namespace, name, rules, account),
+    ...roleWithBinding(namespace, name, rules, account),
     {
-      apiVersion: `${rbac}/v1`,
+      apiVersion: `${rbacGroup}/v1`,
       kind: 'ClusterRoleBinding',
       metadata: { name: namespace },
-      roleRef: { apiGroup: rbac, kind: 'ClusterRole', name },
+      roleRef: { apiGroup: rbacGroup, kind: 'ClusterRole', name },
       subjects: [account],
     },
   );
-  const kubeconfig = accountKubeconfig(place('CLUSTER'), namespace);
+  const kubeconfig = createOperatorKubeconfig(testClusterEnv('CLUSTER'), namespace);
   return new OperatorProcess(undefined, { namespace, kubeconfig });
 }
 
 /** A Role and who has it. */
-function role(namespace: string, name: string, rules: readonly object[], subject: object): object[] {
-  const common = { apiVersion: `${rbac}/v1`, metadata: { namespace, name } };
-  const roleRef = { apiGroup: rbac, kind: 'Role', name };
+function roleWithBinding(namespace: string, name: string, rules: readonly object[], subject: object): object[] {
+  const common = { apiVersion: `${rbacGroup}/v1`, metadata: { namespace, name } };
+  const roleRef = { apiGroup: rbacGroup, kind: 'Role', name };
   return [
     { ...common, kind: 'Role', rules },
     { ...common, kind: 'RoleBinding', roleRef, subjects: [subject] },

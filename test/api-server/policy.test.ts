@@ -4,23 +4,23 @@ import { join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { apiVersionOf, type KubeObject } from '../../src/kube/object.ts';
-import { realTarget } from '../sandbox-conformance/target.ts';
-import { typeOf } from '../scenarios/bench.ts';
-import { findRule, messagePattern, readPolicyRules } from '../support/cel-rules.ts';
+import { connectToRealApiServer } from '../sandbox-conformance/target.ts';
+import { resourceTypeOf } from '../scenarios/bench.ts';
+import { findCelRule, celMessagePattern, readPolicyRules } from '../support/cel-rules.ts';
 import { applyAll, kubectl } from './kubectl.ts';
-import { place } from './operator.ts';
+import { testClusterEnv } from './operator.ts';
 
 const [plain, privileged] = [`plain-${process.pid}`, `privileged-${process.pid}`] as const;
-const ours = { 'app.kubernetes.io/managed-by': 'openstack-operator' };
+const managedLabels = { 'app.kubernetes.io/managed-by': 'openstack-operator' };
 
 /** Returns a pattern for the message of the validation in config/policy whose CEL expression contains `part`. */
 const deniedBy = (part: string, file = 'account'): RegExp =>
-  messagePattern(findRule(readPolicyRules(`config/policy/${file}.yaml`), part));
+  celMessagePattern(findCelRule(readPolicyRules(`config/policy/${file}.yaml`), part));
 
 const missingLabel = deniedBy("labels['app.kubernetes.io/managed-by']");
 const unownedObject = deniedBy('variables.isKey || variables.wasOurs');
 const userResource = deniedBy('!variables.isResource');
-const noAccount = deniedBy('serviceAccountName');
+const noServiceAccount = deniedBy('serviceAccountName');
 const operatorNamespace = deniedBy('request.userInfo.username');
 
 beforeAll(() => {
@@ -35,8 +35,8 @@ beforeAll(() => {
 afterAll(() => void kubectl('delete', 'namespace', plain, privileged, '--wait=false'));
 
 function object(kind: string, rest: object = {}, metadata: object = {}): KubeObject {
-  const common = { name: 'a', namespace: plain, labels: ours };
-  return { apiVersion: apiVersionOf(typeOf(kind)), kind, metadata: { ...common, ...metadata }, ...rest };
+  const common = { name: 'a', namespace: plain, labels: managedLabels };
+  return { apiVersion: apiVersionOf(resourceTypeOf(kind)), kind, metadata: { ...common, ...metadata }, ...rest };
 }
 
 /** As the operator makes them: all that is refused is this with one thing changed. */
@@ -48,10 +48,13 @@ function workload(kind: string, pod: object = {}, container: object = {}, namesp
   return object(kind, { spec: { selector: { matchLabels: labels }, template } }, { namespace });
 }
 
-const root = { securityContext: { privileged: true } };
-const onNodes = (of: string) => ({ hostNetwork: true, nodeSelector: { 'openstack.k8s.io/network': `${of}.ovn` } });
+const privilegedContainer = { securityContext: { privileged: true } };
+const nodeAgentPod = (namespace: string) => ({
+  hostNetwork: true,
+  nodeSelector: { 'openstack.k8s.io/network': `${namespace}.ovn` },
+});
 
-const server = realTarget(place('KUBECONFIG'));
+const server = connectToRealApiServer(testClusterEnv('KUBECONFIG'));
 afterAll(() => server.close());
 
 const serviceAccount = (namespace: string, name: string): string => `system:serviceaccount:${namespace}:${name}`;
@@ -74,20 +77,20 @@ async function dryRun(user: string | undefined, method: string, path: string, bo
 }
 
 function collectionPath(kind: string, namespace: string | undefined): string {
-  const type = typeOf(kind);
+  const type = resourceTypeOf(kind);
   const api = `/${type.group === '' ? 'api' : 'apis'}/${apiVersionOf(type)}`;
   return `${api}${namespace === undefined ? '' : `/namespaces/${namespace}`}/${type.plural}`;
 }
 
-const create = (user: string | undefined, made: KubeObject): Promise<string> =>
-  dryRun(user, 'POST', collectionPath(made.kind, made.metadata.namespace), made);
+const create = (user: string | undefined, manifest: KubeObject): Promise<string> =>
+  dryRun(user, 'POST', collectionPath(manifest.kind, manifest.metadata.namespace), manifest);
 
 /** The API server applies new policies and RBAC rules asynchronously. */
 const propagation = { timeout: 120_000 };
 const eventually = (request: () => Promise<string>) => expect.poll(request, propagation);
 
-const secret = `${collectionPath('Secret', plain)}/of-another`;
-const resource = `${collectionPath('Memcached', plain)}/of-a-person`;
+const secretPath = `${collectionPath('Secret', plain)}/of-another`;
+const resourcePath = `${collectionPath('Memcached', plain)}/of-a-person`;
 
 describe("the admission policy of the operator's account", () => {
   beforeAll(() =>
@@ -101,31 +104,42 @@ describe("the admission policy of the operator's account", () => {
     ['a Deployment', workload('Deployment')],
     ['a Secret', object('Secret', { type: 'Opaque' })],
     ['a Service', object('Service', { spec: { ports: [{ port: 80 }] } })],
-    ['a part on nodes that are labelled for it', workload('DaemonSet', onNodes(privileged), root, privileged)],
-  ])('lets it make %s', async (_, made) => {
-    expect(await create(operator, made)).toBe('allowed');
+    [
+      'a part on nodes that are labelled for it',
+      workload('DaemonSet', nodeAgentPod(privileged), privilegedContainer, privileged),
+    ],
+  ])('lets it make %s', async (_, manifest) => {
+    expect(await create(operator, manifest)).toBe('allowed');
   });
 
-  const onlyNodeParts = deniedBy('variables.isNodePart');
-  const kubernetes = deniedBy("startsWith('kube-')");
-  const token = { type: 'kubernetes.io/service-account-token' };
-  const ofDefault = { annotations: { 'kubernetes.io/service-account.name': 'default' } };
-  const folder = { volumes: [{ name: 'a', hostPath: { path: '/a' } }] };
+  const onlyNodeAgents = deniedBy('variables.isNodePart');
+  const systemNamespace = deniedBy("startsWith('kube-')");
+  const tokenSecret = { type: 'kubernetes.io/service-account-token' };
+  const defaultAccountMetadata = { annotations: { 'kubernetes.io/service-account.name': 'default' } };
+  const hostPathPod = { volumes: [{ name: 'a', hostPath: { path: '/a' } }] };
   it.each([
-    ['a privileged container', workload('DaemonSet', {}, root), onlyNodeParts],
-    ['the network of a node', workload('DaemonSet', onNodes(plain)), onlyNodeParts],
-    ['a folder of a node', workload('Deployment', folder), onlyNodeParts],
-    ['a part on nodes of another cloud', workload('DaemonSet', onNodes('another'), {}, privileged), onlyNodeParts],
+    ['a privileged container', workload('DaemonSet', {}, privilegedContainer), onlyNodeAgents],
+    ['the network of a node', workload('DaemonSet', nodeAgentPod(plain)), onlyNodeAgents],
+    ['a folder of a node', workload('Deployment', hostPathPod), onlyNodeAgents],
+    [
+      'a part on nodes of another cloud',
+      workload('DaemonSet', nodeAgentPod('another'), {}, privileged),
+      onlyNodeAgents,
+    ],
     [
       'a part on nodes that is no DaemonSet',
-      workload('Deployment', onNodes(privileged), {}, privileged),
-      onlyNodeParts,
+      workload('Deployment', nodeAgentPod(privileged), {}, privileged),
+      onlyNodeAgents,
     ],
-    ['an account for its Pods', workload('Deployment', { serviceAccountName: 'another' }), noAccount],
-    ['a token in its Pods', workload('Deployment', { automountServiceAccountToken: true }), noAccount],
-    ['a Secret with the token of an account', object('Secret', token, ofDefault), deniedBy("'Opaque'")],
-    ['a workload in kube-system', workload('Deployment', {}, {}, 'kube-system'), kubernetes],
-    ['a Secret in kube-system', object('Secret', {}, { namespace: 'kube-system' }), kubernetes],
+    ['an account for its Pods', workload('Deployment', { serviceAccountName: 'another' }), noServiceAccount],
+    ['a token in its Pods', workload('Deployment', { automountServiceAccountToken: true }), noServiceAccount],
+    [
+      'a Secret with the token of an account',
+      object('Secret', tokenSecret, defaultAccountMetadata),
+      deniedBy("'Opaque'"),
+    ],
+    ['a workload in kube-system', workload('Deployment', {}, {}, 'kube-system'), systemNamespace],
+    ['a Secret in kube-system', object('Secret', {}, { namespace: 'kube-system' }), systemNamespace],
     ['a workload in its own namespace', workload('Deployment', {}, {}, 'openstack-operator'), operatorNamespace],
     ['what has not its label', object('Secret', {}, { labels: {} }), missingLabel],
     [
@@ -134,52 +148,52 @@ describe("the admission policy of the operator's account", () => {
       deniedBy("'ExternalName'"),
     ],
     ['a resource that is of no control plane', object('Memcached', { spec: {} }), userResource],
-  ])('refuses %s', async (_, made, why) => {
-    expect(await create(operator, made)).toMatch(why);
-    expect(await create(admin, made)).toBe('allowed');
+  ])('refuses %s', async (_, manifest, expectedMessage) => {
+    expect(await create(operator, manifest)).toMatch(expectedMessage);
+    expect(await create(admin, manifest)).toBe('allowed');
   });
 
   const owner = { apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OpenStackControlPlane', name: 'none', uid: 'none' };
 
   it('refuses to change or delete what the operator has not made, until a person has marked it', async () => {
     const content = { data: { key: 'eQ==' } };
-    expect(await dryRun(operator, 'PATCH', secret, content)).toMatch(unownedObject);
-    expect(await dryRun(operator, 'DELETE', secret)).toMatch(unownedObject);
+    expect(await dryRun(operator, 'PATCH', secretPath, content)).toMatch(unownedObject);
+    expect(await dryRun(operator, 'DELETE', secretPath)).toMatch(unownedObject);
     kubectl('annotate', 'secret', 'of-another', '-n', plain, 'openstack.k8s.io/allow-adoption-by=Keystone/keystone');
-    expect(await dryRun(operator, 'PATCH', secret, content)).toBe('allowed');
+    expect(await dryRun(operator, 'PATCH', secretPath, content)).toBe('allowed');
     kubectl('annotate', 'secret', 'of-another', '-n', plain, 'openstack.k8s.io/allow-adoption-by-');
   });
 
   it.each([
-    ['its label', { labels: ours }],
+    ['its label', { labels: managedLabels }],
     ['a word that hands it over', { annotations: { 'openstack.k8s.io/allow-adoption-by': 'Keystone/keystone' } }],
     ['a proof', { annotations: { 'openstack.k8s.io/signature': 'x' } }],
     ['an owner', { ownerReferences: [{ ...owner, controller: true }] }],
     ['an owner that is not there, so that it is deleted', { ownerReferences: [owner] }],
   ])('lets it make nothing its own by a first write, to do as it likes by a second: %s', async (_, metadata) => {
-    expect(await dryRun(operator, 'PATCH', secret, { metadata })).toMatch(unownedObject);
-    expect(await dryRun(operator, 'PATCH', resource, { metadata })).toMatch(userResource);
-    expect(await dryRun(operator, 'PATCH', resource, { metadata, spec: { replicas: 0 } })).toMatch(userResource);
+    expect(await dryRun(operator, 'PATCH', secretPath, { metadata })).toMatch(unownedObject);
+    expect(await dryRun(operator, 'PATCH', resourcePath, { metadata })).toMatch(userResource);
+    expect(await dryRun(operator, 'PATCH', resourcePath, { metadata, spec: { replicas: 0 } })).toMatch(userResource);
   });
 
   it('lets it hold and mark a resource of a person, whose spec it leaves alone', async () => {
     const metadata = { annotations: { a: 'b' }, finalizers: ['openstack.k8s.io/cleanup'] };
-    expect(await dryRun(operator, 'PATCH', resource, { metadata })).toBe('allowed');
-    expect(await dryRun(operator, 'PATCH', resource, { spec: { replicas: 0 } })).toMatch(userResource);
-    expect(await dryRun(operator, 'DELETE', resource)).toMatch(userResource);
+    expect(await dryRun(operator, 'PATCH', resourcePath, { metadata })).toBe('allowed');
+    expect(await dryRun(operator, 'PATCH', resourcePath, { spec: { replicas: 0 } })).toMatch(userResource);
+    expect(await dryRun(operator, 'DELETE', resourcePath)).toMatch(userResource);
   });
 });
 
 it('nobody makes a namespace that is sent what is meant for others', async () => {
-  const called = (name: string) => create(admin, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
-  expect(await called('svc')).toMatch(deniedBy("'svc'", 'namespaces'));
-  expect(await called(`svc-${process.pid}`)).toBe('allowed');
+  const createNamespace = (name: string) => create(admin, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
+  expect(await createNamespace('svc')).toMatch(deniedBy("'svc'", 'namespaces'));
+  expect(await createNamespace(`svc-${process.pid}`)).toBe('allowed');
 });
 
 describe('the status of a resource', () => {
-  const may = 'writes-all-of-ours';
+  const roleName = 'writes-all-of-ours';
   beforeAll(() => {
-    const rbac = { apiVersion: 'rbac.authorization.k8s.io/v1', metadata: { name: may, namespace: plain } };
+    const rbac = { apiVersion: 'rbac.authorization.k8s.io/v1', metadata: { name: roleName, namespace: plain } };
     const account = (name: string) => ({ kind: 'ServiceAccount', name, namespace: plain });
     applyAll(
       { ...rbac, kind: 'Role', rules: [{ apiGroups: ['openstack.k8s.io'], resources: ['*'], verbs: ['*'] }] },
@@ -187,12 +201,12 @@ describe('the status of a resource', () => {
         ...rbac,
         kind: 'RoleBinding',
         subjects: [account('person'), account('openstack-operator')],
-        roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name: may },
+        roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name: roleName },
       },
     );
   });
   const patchStatus = (user: string | undefined, status: object | null): Promise<string> =>
-    dryRun(user, 'PATCH', `${resource}/status`, { status });
+    dryRun(user, 'PATCH', `${resourcePath}/status`, { status });
 
   it('is written by an operator, and by nobody who merely has all rights on resources of a namespace', async () => {
     await eventually(() => patchStatus(serviceAccount(plain, 'person'), { state: 'Ready' })).toMatch(
@@ -211,24 +225,27 @@ describe('the status of a resource', () => {
 describe('the admission policy of an operator that kustomize gave another name', () => {
   const folder = mkdtempSync(join(tmpdir(), 'overlay-'));
   afterAll(() => rmSync(folder, { recursive: true }));
-  const bound = (account: string, role: string): KubeObject => {
+  const clusterRoleBinding = (account: string, role: string): KubeObject => {
     const metadata = { name: `${account}-${process.pid}` };
     const subjects = [{ kind: 'ServiceAccount', name: account, namespace: privileged }];
     const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: role };
     return { apiVersion: 'rbac.authorization.k8s.io/v1', kind: 'ClusterRoleBinding', metadata, subjects, roleRef };
   };
-  const as = (account: string, made: KubeObject): Promise<string> => create(serviceAccount(privileged, account), made);
+  const createAs = (account: string, manifest: KubeObject): Promise<string> =>
+    create(serviceAccount(privileged, account), manifest);
 
   it('binds its account, and no other that is called so and makes no clouds', async () => {
     const [renamed, other] = ['site-openstack-operator-two', 'openstack-operator-controller-manager'];
-    const bindings = [bound(renamed, 'openstack-operator'), bound(other, 'edit')];
+    const bindings = [clusterRoleBinding(renamed, 'openstack-operator'), clusterRoleBinding(other, 'edit')];
     applyAll(...bindings);
     try {
-      await eventually(() => as(renamed, object('Secret', {}, { labels: {} }))).toMatch(missingLabel);
-      expect(await as(renamed, object('Secret'))).toBe('allowed');
-      expect(await as(renamed, workload('Deployment', { serviceAccountName: 'another' }))).toMatch(noAccount);
-      expect(await as(renamed, workload('Deployment', {}, {}, privileged))).toMatch(operatorNamespace);
-      await eventually(() => as(other, object('Secret', {}, { labels: {} }))).toBe('allowed');
+      await eventually(() => createAs(renamed, object('Secret', {}, { labels: {} }))).toMatch(missingLabel);
+      expect(await createAs(renamed, object('Secret'))).toBe('allowed');
+      expect(await createAs(renamed, workload('Deployment', { serviceAccountName: 'another' }))).toMatch(
+        noServiceAccount,
+      );
+      expect(await createAs(renamed, workload('Deployment', {}, {}, privileged))).toMatch(operatorNamespace);
+      await eventually(() => createAs(other, object('Secret', {}, { labels: {} }))).toBe('allowed');
     } finally {
       kubectl('delete', 'clusterrolebinding', ...bindings.map(({ metadata }) => metadata.name));
     }

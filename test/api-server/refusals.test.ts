@@ -7,48 +7,51 @@ import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/config.ts';
 import { systemClock } from '../../src/runtime/system.ts';
 import { mergePatch } from '../../src/sandbox/json.ts';
-import { admitCustom } from '../../src/sandbox/schema/custom.ts';
-import { findRule } from '../support/cel-rules.ts';
+import { admitCustomResource } from '../../src/sandbox/schema/custom.ts';
+import { findCelRule } from '../support/cel-rules.ts';
 import { byTier } from '../support/tier.ts';
 import { allowImages } from './allowed-images.ts';
 import { kubectl } from './kubectl.ts';
-import { place } from './operator.ts';
+import { testClusterEnv } from './operator.ts';
 import {
-  admissions,
-  admittedChanges,
-  blocks,
-  definitionOf,
-  expectedCause,
-  kindOf,
-  refusals,
-  refusedChanges,
-  resourceOf,
-  rulesAt,
-  type Admission,
-  type Refusal,
+  acceptedResourceCases,
+  acceptedUpdateCases,
+  controlPlaneSectionKinds,
+  getCrdForKind,
+  expectedValidationCause,
+  getKindDefinition,
+  rejectedResourceCases,
+  rejectedUpdateCases,
+  buildCustomResource,
+  getCelRulesForField,
+  type AcceptedResourceCase,
+  type RejectedResourceCase,
 } from './refusals.ts';
-import { placesOf, schemaOf } from './refusals/places.ts';
+import { listFieldConstraints, getCrdSchema } from './refusals/places.ts';
 
 const namespace = `refusals-${randomUUID().slice(0, 8)}`;
 let client: HttpKubeClient;
 
-const sectionPath = new RegExp(`^spec\\.(${Object.keys(blocks).join('|')})\\b`);
+const sectionPath = new RegExp(`^spec\\.(${Object.keys(controlPlaneSectionKinds).join('|')})\\b`);
 
 // Most rows repeat a rule for another kind or another invalid value, and the sandbox validates all of them in
 // `npm test`. The gate sends only the first row of each rule to the API server.
-const selectedRefusals = byTier({
-  gate: [...new Map(refusals.toReversed().map((row) => [ruleOf(row), row])).values()],
-  nightly: refusals,
+const selectedCases = byTier({
+  gate: [...new Map(rejectedResourceCases.toReversed().map((row) => [ruleOf(row), row])).values()],
+  nightly: rejectedResourceCases,
 });
 
 /** Identifies the rule that a row violates, regardless of the kind or control plane section that contains it. */
-function ruleOf({ kind, field, says }: Refusal): string {
-  const check = typeof says === 'string' ? says : findRule(rulesAt(kind, field), says.rule).expression;
+function ruleOf({ kind, field, expectedError }: RejectedResourceCase): string {
+  const check =
+    typeof expectedError === 'string'
+      ? expectedError
+      : findCelRule(getCelRulesForField(kind, field), expectedError.rule).expression;
   return `${field.replace(sectionPath, 'spec')} ${check}`;
 }
 
 beforeAll(async () => {
-  const kubeconfig = place('KUBECONFIG');
+  const kubeconfig = testClusterEnv('KUBECONFIG');
   client = new HttpKubeClient(await loadKubeConfig({ clock: systemClock, kubeconfig }), { clock: systemClock });
   await client.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
   // What an image looks like is asked here, not which may run.
@@ -61,104 +64,114 @@ afterAll(async () => {
   await client.close();
 });
 
-it.each(selectedRefusals)('$kind › refuses $what, in the words of the sandbox', async (row) => {
-  const object = resourceOf(row, { namespace });
-  const said = await outcomeOf(() => client.create(kindOf(row).type, object, { dryRun: true }));
-  expect(said.faults).toContainEqual(expectedCause(row));
-  expect(said).toEqual(await outcomeOf(() => ofSandbox(object)));
+it.each(selectedCases)('$kind › refuses $what, in the words of the sandbox', async (row) => {
+  const object = buildCustomResource(row, { namespace });
+  const outcome = await captureRejection(() => client.create(getKindDefinition(row).type, object, { dryRun: true }));
+  expect(outcome.causes).toContainEqual(expectedValidationCause(row));
+  expect(outcome).toEqual(await captureRejection(() => validateInSandbox(object)));
 });
 
 it.each([
   { kind: 'Nova', path: 'spec', spec: { virtType: 'xen', cellName: 'Cell_1', image: 'my image', replicas: -1 } },
   { kind: 'OpenStackControlPlane', path: 'spec.nova', spec: { virtType: 'xen', cellName: 'Cell_1', replicas: -1 } },
 ])('$kind › reports the other invalid fields together with an invalid enum value', async ({ kind, path, spec }) => {
-  const object = resourceOf({ kind, spec: path === 'spec' ? spec : { nova: spec } }, { namespace });
-  const outcome = await outcomeOf(() => client.create(kindOf(object).type, object, { dryRun: true }));
+  const object = buildCustomResource({ kind, spec: path === 'spec' ? spec : { nova: spec } }, { namespace });
+  const outcome = await captureRejection(() => client.create(getKindDefinition(object).type, object, { dryRun: true }));
   const fields = Object.keys(spec).map((name) => `${path}.${name}`);
-  expect(outcome.faults.map(({ field }) => field)).toEqual(expect.arrayContaining(fields));
-  expect(outcome).toEqual(await outcomeOf(() => ofSandbox(object)));
+  expect(outcome.causes.map(({ field }) => field)).toEqual(expect.arrayContaining(fields));
+  expect(outcome).toEqual(await captureRejection(() => validateInSandbox(object)));
 });
 
-it.each(refusedChanges)('$kind › refuses $what, in the words of the sandbox', async ({ patch, ...row }) => {
-  const { old, change } = await changed(row, patch);
-  const said = await outcomeOf(change);
-  expect(said.faults).toContainEqual(expectedCause(row));
-  expect(said).toEqual(await outcomeOf(() => ofSandbox(mergePatch(old, { spec: patch }) as KubeObject, old)));
+it.each(rejectedUpdateCases)('$kind › refuses $what, in the words of the sandbox', async ({ patch, ...row }) => {
+  const { old, update } = await prepareUpdate(row, patch);
+  const outcome = await captureRejection(update);
+  expect(outcome.causes).toContainEqual(expectedValidationCause(row));
+  expect(outcome).toEqual(
+    await captureRejection(() => validateInSandbox(mergePatch(old, { spec: patch }) as KubeObject, old)),
+  );
 });
 
-it.each(admissions)('$kind › admits $what, stores what the sandbox does, and the operator reads it', async (row) => {
-  const object = resourceOf(row, { namespace });
-  const { spec } = await client.create(kindOf(row).type, object, { dryRun: true });
-  expect(spec).toEqual(ofSandbox(object)['spec']);
-  expect(kindOf(row).declaration.spec.parse(spec)).toEqual(spec);
-});
+it.each(acceptedResourceCases)(
+  '$kind › admits $what, stores what the sandbox does, and the operator reads it',
+  async (row) => {
+    const object = buildCustomResource(row, { namespace });
+    const { spec } = await client.create(getKindDefinition(row).type, object, { dryRun: true });
+    expect(spec).toEqual(validateInSandbox(object)['spec']);
+    expect(getKindDefinition(row).declaration.spec.parse(spec)).toEqual(spec);
+  },
+);
 
-it.each(admittedChanges)('$kind › admits $what, and lets other fields change', async ({ patch, ...row }) => {
-  const { change } = await changed(row, patch);
-  expect((await change())['spec']).toMatchObject(patch);
+it.each(acceptedUpdateCases)('$kind › admits $what, and lets other fields change', async ({ patch, ...row }) => {
+  const { update } = await prepareUpdate(row, patch);
+  expect((await update())['spec']).toMatchObject(patch);
 });
 
 describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind, plural, group }) => {
   it('is defined as it is written, and what is left out is what the operator takes it for', async () => {
     const name = `${plural}.${group}`;
     const stored = JSON.parse(kubectl('get', 'crd', name, '-o', 'json')) as KubeObject;
-    expect(schemaOf(stored)).toEqual(schemaOf(definitionOf(kind)));
-    const { minimal } = kindOf({ kind }).declaration;
-    const object = resourceOf({ kind, ...(minimal === undefined ? {} : { spec: minimal }) }, { namespace });
-    const { spec } = await client.create(kindOf({ kind }).type, object, { dryRun: true });
-    expect(spec).toEqual(kindOf({ kind }).declaration.spec.parse(minimal ?? {}));
+    expect(getCrdSchema(stored)).toEqual(getCrdSchema(getCrdForKind(kind)));
+    const { minimalSpec } = getKindDefinition({ kind }).declaration;
+    const object = buildCustomResource(
+      { kind, ...(minimalSpec === undefined ? {} : { spec: minimalSpec }) },
+      { namespace },
+    );
+    const { spec } = await client.create(getKindDefinition({ kind }).type, object, { dryRun: true });
+    expect(spec).toEqual(getKindDefinition({ kind }).declaration.spec.parse(minimalSpec ?? {}));
   });
 
   it('explains its deepest field', () => {
     const depth = (path: string): number => path.split('.').length;
-    const paths = placesOf(definitionOf(kind)).flatMap(({ path, isGiven }) => (isGiven ? [path] : []));
+    const paths = listFieldConstraints(getCrdForKind(kind)).flatMap(({ path, isValueField }) =>
+      isValueField ? [path] : [],
+    );
     const [deepest = 'spec'] = paths.filter((path) => !path.includes('*')).toSorted((a, b) => depth(b) - depth(a));
-    const asked = deepest.replaceAll('[]', '');
-    expect(kubectl('explain', `${plural}.${asked}`)).toContain(`FIELD: ${asked.split('.').at(-1)} <`);
+    const fieldPath = deepest.replaceAll('[]', '');
+    expect(kubectl('explain', `${plural}.${fieldPath}`)).toContain(`FIELD: ${fieldPath.split('.').at(-1)} <`);
   });
 });
 
 /** What the row gives, created, and the change of it that is to be tried. */
-async function changed(
-  row: Omit<Admission, 'what'>,
+async function prepareUpdate(
+  row: Omit<AcceptedResourceCase, 'description'>,
   patch: object,
-): Promise<{ old: KubeObject; change: () => Promise<KubeObject> }> {
-  const { type } = kindOf(row);
+): Promise<{ old: KubeObject; update: () => Promise<KubeObject> }> {
+  const { type } = getKindDefinition(row);
   const name = `cr-${randomUUID().slice(0, 8)}`;
-  const old = await client.create(type, resourceOf(row, { namespace, name }));
-  return { old, change: () => client.mergePatch(type, { namespace, name }, { spec: patch }) };
+  const old = await client.create(type, buildCustomResource(row, { namespace, name }));
+  return { old, update: () => client.mergePatch(type, { namespace, name }, { spec: patch }) };
 }
 
-function ofSandbox(object: KubeObject, old?: KubeObject): KubeObject {
-  const { type } = kindOf(object);
-  return admitCustom(definitionOf(object.kind), type, object, old, { fieldValidation: 'Strict' }).object;
+function validateInSandbox(object: KubeObject, old?: KubeObject): KubeObject {
+  const { type } = getKindDefinition(object);
+  return admitCustomResource(getCrdForKind(object.kind), type, object, old, { fieldValidation: 'Strict' }).object;
 }
 
-interface Outcome {
+interface Rejection {
   readonly reason: string;
   /** The words of the message; the fields of an object are looked at in no certain order. */
   readonly words: readonly string[];
-  readonly faults: readonly { readonly field: string; readonly message: string }[];
+  readonly causes: readonly { readonly field: string; readonly message: string }[];
 }
 
-async function outcomeOf(ask: () => unknown): Promise<Outcome> {
+async function captureRejection(request: () => unknown): Promise<Rejection> {
   try {
-    await ask();
+    await request();
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     // The client says before them what was asked.
-    const said = error.message.replace(/^(create|mergePatch) \S+ \S+: /, '');
-    return { reason: error.reason, words: said.split(/[ ,[\]]+/).toSorted(), faults: faultsIn(error) };
+    const message = error.message.replace(/^(create|mergePatch) \S+ \S+: /, '');
+    return { reason: error.reason, words: message.split(/[ ,[\]]+/).toSorted(), causes: causesOf(error) };
   }
   throw new Error('it was admitted');
 }
 
 /** Field by field, in order; a field that is unknown is named in the message alone. */
-function faultsIn({ causes, message }: ApiError): Outcome['faults'] {
-  const unknown = [...message.matchAll(/unknown field "(.+?)"/g)].map(([said, field = '']) => ({
+function causesOf({ causes, message }: ApiError): Rejection['causes'] {
+  const unknown = [...message.matchAll(/unknown field "(.+?)"/g)].map(([match, field = '']) => ({
     field,
-    message: said,
+    message: match,
   }));
-  const faults = causes.length > 0 ? causes.map(({ field, message }) => ({ field, message })) : unknown;
-  return faults.toSorted((a, b) => (`${a.field} ${a.message}` < `${b.field} ${b.message}` ? -1 : 1));
+  const all = causes.length > 0 ? causes.map(({ field, message }) => ({ field, message })) : unknown;
+  return all.toSorted((a, b) => (`${a.field} ${a.message}` < `${b.field} ${b.message}` ? -1 : 1));
 }

@@ -1,7 +1,7 @@
 import type { Random } from '../../src/kube/ports.ts';
 
 /** A random schema of a CustomResourceDefinition, and random values that mostly keep it. */
-export interface Sample {
+export interface SchemaSample {
   readonly schema: Schema;
   /** A value to begin with, and one to change it to. */
   readonly values: readonly (readonly [first: unknown, second: unknown])[];
@@ -9,34 +9,34 @@ export interface Sample {
 
 type Schema = Readonly<Record<string, unknown>>;
 
-export function sampleOf(random: Random, pairs: number): Sample {
-  const dice = diceOf(random);
-  const schema = schemaFor(dice, 3, false);
-  const values = Array.from({ length: pairs }, () => {
-    const first = valueFor(schema, dice);
-    return [first, changed(first, schema, dice)] as const;
+export function generateSchemaSample(random: Random, pairCount: number): SchemaSample {
+  const picker = createPicker(random);
+  const schema = randomSchema(picker, 3, false);
+  const values = Array.from({ length: pairCount }, () => {
+    const first = randomValue(schema, picker);
+    return [first, mutateValue(first, schema, picker)] as const;
   });
   return { schema, values };
 }
 
 /** Everything is allowed: what objects are made with before the schema above is theirs. */
-export const anything: Schema = { 'x-kubernetes-preserve-unknown-fields': true };
+export const permissiveSchema: Schema = { 'x-kubernetes-preserve-unknown-fields': true };
 
-interface Dice {
+interface RandomPicker {
   readonly chance: (probability: number) => boolean;
-  readonly upTo: (most: number) => number;
-  readonly one: <T>(of: readonly T[]) => T;
+  readonly upTo: (max: number) => number;
+  readonly oneOf: <T>(choices: readonly T[]) => T;
 }
 
-function diceOf(random: Random): Dice {
-  const upTo = (most: number): number => Math.floor(random.fraction() * (most + 1));
+function createPicker(random: Random): RandomPicker {
+  const upTo = (max: number): number => Math.floor(random.fraction() * (max + 1));
   return {
     upTo,
     chance: (probability) => random.fraction() < probability,
-    one: (of) => {
-      const drawn = of[upTo(of.length - 1)];
-      if (drawn === undefined) throw new Error('nothing to draw from');
-      return drawn;
+    oneOf: (choices) => {
+      const choice = choices[upTo(choices.length - 1)];
+      if (choice === undefined) throw new Error('nothing to draw from');
+      return choice;
     },
   };
 }
@@ -90,7 +90,7 @@ const RULES = {
   object: ['has(self.a)', '!has(self.a) || has(self.b)', 'has(self.a) == has(oldSelf.a)'],
 } as const;
 
-function schemaFor(dice: Dice, depth: number, isPlain: boolean): Schema {
+function randomSchema(picker: RandomPicker, depth: number, isPlain: boolean): Schema {
   const kinds = [
     'string',
     'string',
@@ -99,78 +99,81 @@ function schemaFor(dice: Dice, depth: number, isPlain: boolean): Schema {
     'boolean',
     ...(depth > 0 ? ['object', 'object', 'array', 'map', 'listMap', 'any'] : []),
   ];
-  const kind = dice.one(isPlain ? ['string', 'integer'] : kinds);
-  const nullable = !isPlain && dice.chance(0.08) ? { nullable: true } : {};
-  const ruled = (of: keyof typeof RULES): object => ('nullable' in nullable ? {} : rulesFor(of, dice));
+  const kind = picker.oneOf(isPlain ? ['string', 'integer'] : kinds);
+  const nullable = !isPlain && picker.chance(0.08) ? { nullable: true } : {};
+  const rules = (type: keyof typeof RULES): object => ('nullable' in nullable ? {} : randomRules(type, picker));
   switch (kind) {
     case 'string': {
-      if (!isPlain && dice.chance(0.1)) return { type: 'string', format: 'date-time', ...nullable };
-      if (!isPlain && dice.chance(0.1)) return { 'x-kubernetes-int-or-string': true, ...nullable };
+      if (!isPlain && picker.chance(0.1)) return { type: 'string', format: 'date-time', ...nullable };
+      if (!isPlain && picker.chance(0.1)) return { 'x-kubernetes-int-or-string': true, ...nullable };
       return {
         type: 'string',
-        maxLength: dice.one([1, 2, 5, 20]),
-        ...maybe(dice, 0.2, () => ({ minLength: 1 })),
-        ...maybe(dice, 0.3, () => ({
-          pattern: dice.one(['^[ab]*$', '^[^\\r\\n\\x00]*$', '(?i)^A', '^\\w+\\.?\\d*$', 'a|b']),
+        maxLength: picker.oneOf([1, 2, 5, 20]),
+        ...maybe(picker, 0.2, () => ({ minLength: 1 })),
+        ...maybe(picker, 0.3, () => ({
+          pattern: picker.oneOf(['^[ab]*$', '^[^\\r\\n\\x00]*$', '(?i)^A', '^\\w+\\.?\\d*$', 'a|b']),
         })),
-        ...maybe(dice, 0.2, () => ({ enum: ['a', 'ab', ''] })),
-        ...defaulted(dice, isPlain, 'a'),
+        ...maybe(picker, 0.2, () => ({ enum: ['a', 'ab', ''] })),
+        ...maybeDefault(picker, isPlain, 'a'),
         ...nullable,
-        ...ruled('string'),
+        ...rules('string'),
       };
     }
     case 'integer':
       return {
         type: 'integer',
-        ...maybe(dice, 0.5, () => ({ minimum: dice.upTo(2), ...maybe(dice, 0.4, () => ({ exclusiveMinimum: true })) })),
-        ...maybe(dice, 0.5, () => ({
-          maximum: 2 + dice.upTo(4),
-          ...maybe(dice, 0.4, () => ({ exclusiveMaximum: true })),
+        ...maybe(picker, 0.5, () => ({
+          minimum: picker.upTo(2),
+          ...maybe(picker, 0.4, () => ({ exclusiveMinimum: true })),
         })),
-        ...maybe(dice, 0.2, () => ({ multipleOf: 2 })),
-        ...maybe(dice, 0.2, () => ({ enum: [1, 2, 5] })),
-        ...maybe(dice, 0.3, () => ({ format: dice.one(['int32', 'int64', 'unheard-of']) })),
+        ...maybe(picker, 0.5, () => ({
+          maximum: 2 + picker.upTo(4),
+          ...maybe(picker, 0.4, () => ({ exclusiveMaximum: true })),
+        })),
+        ...maybe(picker, 0.2, () => ({ multipleOf: 2 })),
+        ...maybe(picker, 0.2, () => ({ enum: [1, 2, 5] })),
+        ...maybe(picker, 0.3, () => ({ format: picker.oneOf(['int32', 'int64', 'unheard-of']) })),
         ...nullable,
-        ...ruled('integer'),
+        ...rules('integer'),
       };
     case 'number':
       return {
         type: 'number',
-        ...maybe(dice, 0.4, () => ({ minimum: 0.25 })),
-        ...maybe(dice, 0.4, () => ({ maximum: 2.75, exclusiveMaximum: true })),
-        ...maybe(dice, 0.3, () => ({ multipleOf: dice.one([0.5, 2]) })),
-        ...maybe(dice, 0.2, () => ({ format: dice.one(['float', 'double']) })),
+        ...maybe(picker, 0.4, () => ({ minimum: 0.25 })),
+        ...maybe(picker, 0.4, () => ({ maximum: 2.75, exclusiveMaximum: true })),
+        ...maybe(picker, 0.3, () => ({ multipleOf: picker.oneOf([0.5, 2]) })),
+        ...maybe(picker, 0.2, () => ({ format: picker.oneOf(['float', 'double']) })),
         ...nullable,
-        ...ruled('number'),
+        ...rules('number'),
       };
     case 'boolean':
-      return { type: 'boolean', ...nullable, ...ruled('boolean') };
+      return { type: 'boolean', ...nullable, ...rules('boolean') };
     case 'array': {
-      const isOfTexts = dice.chance(0.5);
-      const items = isOfTexts ? { type: 'string', maxLength: 5 } : schemaFor(dice, depth - 1, false);
-      const isSet = isOfTexts && dice.chance(0.4);
+      const hasStringItems = picker.chance(0.5);
+      const items = hasStringItems ? { type: 'string', maxLength: 5 } : randomSchema(picker, depth - 1, false);
+      const isSet = hasStringItems && picker.chance(0.4);
       return {
         type: 'array',
-        maxItems: 1 + dice.upTo(3),
-        ...maybe(dice, 0.3, () => ({ minItems: 1 })),
+        maxItems: 1 + picker.upTo(3),
+        ...maybe(picker, 0.3, () => ({ minItems: 1 })),
         items,
         ...(isSet ? { 'x-kubernetes-list-type': 'set' } : {}),
         ...nullable,
-        ...(isOfTexts ? ruled('texts') : {}),
+        ...(hasStringItems ? rules('texts') : {}),
       };
     }
     case 'map':
       return {
         type: 'object',
-        maxProperties: 1 + dice.upTo(3),
-        ...maybe(dice, 0.2, () => ({ minProperties: 1 })),
-        additionalProperties: schemaFor(dice, depth - 1, dice.chance(0.6)),
+        maxProperties: 1 + picker.upTo(3),
+        ...maybe(picker, 0.2, () => ({ minProperties: 1 })),
+        additionalProperties: randomSchema(picker, depth - 1, picker.chance(0.6)),
         ...nullable,
-        ...ruled('map'),
+        ...rules('map'),
       };
     case 'listMap': {
-      const keys = dice.one([['a'], ['a', 'b']]);
-      const properties = Object.fromEntries(['a', 'b', 'c'].map((key) => [key, schemaFor(dice, 0, key !== 'c')]));
+      const keys = picker.oneOf([['a'], ['a', 'b']]);
+      const properties = Object.fromEntries(['a', 'b', 'c'].map((key) => [key, randomSchema(picker, 0, key !== 'c')]));
       return {
         type: 'array',
         maxItems: 4,
@@ -181,97 +184,106 @@ function schemaFor(dice: Dice, depth: number, isPlain: boolean): Schema {
       };
     }
     case 'any':
-      return dice.chance(0.5) ? anything : { type: 'object', ...anything, properties: { a: { type: 'integer' } } };
+      return picker.chance(0.5)
+        ? permissiveSchema
+        : { type: 'object', ...permissiveSchema, properties: { a: { type: 'integer' } } };
     default: {
-      const names = KEYS.slice(0, 1 + dice.upTo(3));
-      const properties = Object.fromEntries(names.map((name) => [name, schemaFor(dice, depth - 1, false)]));
-      const mayRule = ['a', 'b'].every((name) => name in properties && isOfOneType(properties[name]));
+      const names = KEYS.slice(0, 1 + picker.upTo(3));
+      const properties = Object.fromEntries(names.map((name) => [name, randomSchema(picker, depth - 1, false)]));
+      const supportsRules = ['a', 'b'].every((name) => name in properties && hasSingleType(properties[name]));
       return {
         type: 'object',
         properties,
-        ...maybe(dice, 0.3, () => ({ required: [dice.one(names)] })),
-        ...maybe(dice, 0.2, () => ({ maxProperties: 2 })),
+        ...maybe(picker, 0.3, () => ({ required: [picker.oneOf(names)] })),
+        ...maybe(picker, 0.2, () => ({ maxProperties: 2 })),
         ...nullable,
-        ...(mayRule ? ruled('object') : {}),
+        ...(supportsRules ? rules('object') : {}),
       };
     }
   }
 }
 
 /** Only of such fields can the sandbox's rules speak. */
-function isOfOneType(schema: Schema | undefined): boolean {
+function hasSingleType(schema: Schema | undefined): boolean {
   return (
     schema?.['type'] !== undefined &&
     schema['nullable'] !== true &&
     schema['format'] !== 'date-time' &&
     !('x-kubernetes-preserve-unknown-fields' in schema) &&
-    (schema['type'] !== 'array' || isOfOneType(schema['items'] as Schema))
+    (schema['type'] !== 'array' || hasSingleType(schema['items'] as Schema))
   );
 }
 
-function maybe(dice: Dice, probability: number, part: () => object): object {
-  return dice.chance(probability) ? part() : {};
+function maybe(picker: RandomPicker, probability: number, part: () => object): object {
+  return picker.chance(probability) ? part() : {};
 }
 
-function defaulted(dice: Dice, isPlain: boolean, value: unknown): object {
-  return !isPlain && dice.chance(0.2) ? { default: value } : {};
+function maybeDefault(picker: RandomPicker, isPlain: boolean, value: unknown): object {
+  return !isPlain && picker.chance(0.2) ? { default: value } : {};
 }
 
-function rulesFor(type: keyof typeof RULES, dice: Dice): object {
-  if (!dice.chance(0.45)) return {};
-  const rule = dice.one<string>(RULES[type]);
-  const reason = dice.one(['FieldValueInvalid', 'FieldValueForbidden', 'FieldValueRequired', 'FieldValueDuplicate']);
-  const withReason = dice.chance(0.2) ? { reason } : {};
+function randomRules(type: keyof typeof RULES, picker: RandomPicker): object {
+  if (!picker.chance(0.45)) return {};
+  const rule = picker.oneOf<string>(RULES[type]);
+  const reason = picker.oneOf([
+    'FieldValueInvalid',
+    'FieldValueForbidden',
+    'FieldValueRequired',
+    'FieldValueDuplicate',
+  ]);
+  const withReason = picker.chance(0.2) ? { reason } : {};
   return {
     'x-kubernetes-validations': [
-      { rule, ...maybe(dice, 0.6, () => ({ message: `mind ${rule.length} things` })), ...withReason },
+      { rule, ...maybe(picker, 0.6, () => ({ message: `mind ${rule.length} things` })), ...withReason },
     ],
   };
 }
 
-function valueFor(schema: Schema, dice: Dice): unknown {
-  if (dice.chance(0.04)) return null;
-  if (dice.chance(0.05)) return dice.one<unknown>(['text', 7, 1.5, true, [], {}, { a: 1 }, [1], [{ a: 1 }]]);
+function randomValue(schema: Schema, picker: RandomPicker): unknown {
+  if (picker.chance(0.04)) return null;
+  if (picker.chance(0.05)) return picker.oneOf<unknown>(['text', 7, 1.5, true, [], {}, { a: 1 }, [1], [{ a: 1 }]]);
   switch (schema['type']) {
     case 'string':
-      return dice.one(schema['format'] === undefined ? WORDS : DATES);
+      return picker.oneOf(schema['format'] === undefined ? WORDS : DATES);
     case 'integer':
-      return dice.chance(0.9) ? dice.upTo(6) : dice.one(NUMBERS);
+      return picker.chance(0.9) ? picker.upTo(6) : picker.oneOf(NUMBERS);
     case 'number':
-      return dice.one(NUMBERS);
+      return picker.oneOf(NUMBERS);
     case 'boolean':
-      return dice.chance(0.5);
+      return picker.chance(0.5);
     case 'array':
-      return Array.from({ length: dice.upTo(4) }, () => valueFor(schema['items'] as Schema, dice));
+      return Array.from({ length: picker.upTo(4) }, () => randomValue(schema['items'] as Schema, picker));
     case 'object': {
       const properties = schema['properties'] as Record<string, Schema> | undefined;
       const values = schema['additionalProperties'] as Schema | undefined;
-      const keys = KEYS.filter(() => dice.chance(properties === undefined ? 0.4 : 0.7));
+      const keys = KEYS.filter(() => picker.chance(properties === undefined ? 0.4 : 0.7));
       const unknown = { type: 'string' };
-      const given = keys.filter((key) => properties === undefined || key in properties || dice.chance(0.15));
-      return Object.fromEntries(given.map((key) => [key, valueFor(properties?.[key] ?? values ?? unknown, dice)]));
+      const presentKeys = keys.filter((key) => properties === undefined || key in properties || picker.chance(0.15));
+      return Object.fromEntries(
+        presentKeys.map((key) => [key, randomValue(properties?.[key] ?? values ?? unknown, picker)]),
+      );
     }
     case undefined:
       return schema['x-kubernetes-int-or-string'] === true
-        ? dice.one<unknown>([1, 'a', 1.5])
-        : dice.one<unknown>([1, 'a', { x: { y: 1 } }, [1, { z: 2 }]]);
+        ? picker.oneOf<unknown>([1, 'a', 1.5])
+        : picker.oneOf<unknown>([1, 'a', { x: { y: 1 } }, [1, { z: 2 }]]);
     default:
       throw new Error(`no value of type ${String(schema['type'])}`);
   }
 }
 
 /** Mostly as it was. */
-function changed(value: unknown, schema: Schema, dice: Dice): unknown {
-  if (dice.chance(0.15)) return valueFor(schema, dice);
+function mutateValue(value: unknown, schema: Schema, picker: RandomPicker): unknown {
+  if (picker.chance(0.15)) return randomValue(schema, picker);
   if (Array.isArray(value)) {
     const items = (schema['items'] ?? {}) as Schema;
-    const kept = value.filter(() => dice.chance(0.9)).map((item: unknown) => changed(item, items, dice));
-    return dice.chance(0.3) ? kept.toReversed() : kept;
+    const kept = value.filter(() => picker.chance(0.9)).map((item: unknown) => mutateValue(item, items, picker));
+    return picker.chance(0.3) ? kept.toReversed() : kept;
   }
   if (typeof value !== 'object' || value === null) return value;
   const properties = (schema['properties'] ?? {}) as Record<string, Schema>;
   const values = (schema['additionalProperties'] ?? {}) as Schema;
   return Object.fromEntries(
-    Object.entries(value).map(([key, item]) => [key, changed(item, properties[key] ?? values, dice)]),
+    Object.entries(value).map(([key, item]) => [key, mutateValue(item, properties[key] ?? values, picker)]),
   );
 }

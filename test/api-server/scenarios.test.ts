@@ -1,4 +1,4 @@
-import { scenarios } from '../scenarios/scenarios.ts';
-import { apiBench, selection } from './api-bench.ts';
+import { registerCoreScenarios } from '../scenarios/scenarios.ts';
+import { startApiServerHarness, scenarioSelection } from './api-bench.ts';
 
-scenarios('on a real kube-apiserver', apiBench, selection);
+registerCoreScenarios('on a real kube-apiserver', startApiServerHarness, scenarioSelection);

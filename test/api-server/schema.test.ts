@@ -2,13 +2,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ApiError } from '../../src/kube/errors.ts';
 import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
-import { Refusal } from '../../src/sandbox/refusal.ts';
-import { admitCustom } from '../../src/sandbox/schema/custom.ts';
-import { schemaFor } from '../../src/sandbox/schema/definition.ts';
-import { seeded } from '../../src/sandbox/test-world.ts';
+import { StatusError } from '../../src/sandbox/refusal.ts';
+import { admitCustomResource } from '../../src/sandbox/schema/custom.ts';
+import { getCompiledCrdSchema } from '../../src/sandbox/schema/definition.ts';
+import { seededRandom } from '../../src/sandbox/test-world.ts';
 import { firstSeed } from '../support/tier.ts';
-import { place } from './operator.ts';
-import { anything, type Sample, sampleOf } from './samples.ts';
+import { testClusterEnv } from './operator.ts';
+import { permissiveSchema, type SchemaSample, generateSchemaSample } from './samples.ts';
 
 /** Random schemas and objects: the sandbox must say of each what a real API server says, word for word. */
 const type: ResourceType = {
@@ -18,15 +18,15 @@ const type: ResourceType = {
   plural: 'samples',
   namespaced: true,
 };
-const definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
-const objects = '/apis/samples.example.com/v1/namespaces/default/samples';
-const samples = drawn(40);
-const strict = definition(samples.map(({ schema }) => schema));
+const crdsPath = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+const objectsPath = '/apis/samples.example.com/v1/namespaces/default/samples';
+const samples = generateSamples(40);
+const strictCrd = buildCrd(samples.map(({ schema }) => schema));
 let proxy: ChildProcess;
 let address = '';
 
 beforeAll(async () => {
-  proxy = spawn(place('KUBECTL'), ['--kubeconfig', place('KUBECONFIG'), 'proxy', '--port=0']);
+  proxy = spawn(testClusterEnv('KUBECTL'), ['--kubeconfig', testClusterEnv('KUBECONFIG'), 'proxy', '--port=0']);
   address = await new Promise((resolve, reject) => {
     proxy.stdout?.on('data', (chunk: Buffer) => {
       const found = /127\.0\.0\.1:\d+/.exec(chunk.toString())?.[0];
@@ -34,58 +34,62 @@ beforeAll(async () => {
     });
     proxy.once('exit', (code) => reject(new Error(`kubectl proxy ended (${code})`)));
   });
-  const made = await send('POST', definitions, strict);
-  if (made.code !== 201) throw new Error(made.body.message);
-  await inForce('Strict');
+  const created = await send('POST', crdsPath, strictCrd);
+  if (created.code !== 201) throw new Error(created.body.message);
+  await waitForSchema('Strict');
 });
 
 afterAll(async () => {
-  await send('DELETE', `${definitions}/${strict.metadata.name}`);
+  await send('DELETE', `${crdsPath}/${strictCrd.metadata.name}`);
   proxy.kill();
 });
 
 it('says of new objects what a real API server says', async () => {
-  for (const [object, schema] of candidates('new', ([first]) => first)) {
+  for (const [object, schema] of buildObjects('new', ([first]) => first)) {
     for (const fieldValidation of ['Strict', 'Ignore'] as const) {
-      const theirs = await send('POST', `${objects}?dryRun=All&fieldValidation=${fieldValidation}`, object);
-      const ours = outcomeOf(() => admitCustom(strict, type, object, undefined, { fieldValidation }).object);
-      expect(ours, JSON.stringify({ schema, object })).toEqual(outcomeIn(theirs));
+      const realResponse = await send('POST', `${objectsPath}?dryRun=All&fieldValidation=${fieldValidation}`, object);
+      const sandboxOutcome = outcomeOfSandbox(
+        () => admitCustomResource(strictCrd, type, object, undefined, { fieldValidation }).object,
+      );
+      expect(sandboxOutcome, JSON.stringify({ schema, object })).toEqual(outcomeOfResponse(realResponse));
     }
   }
 });
 
 it('says of changes to objects that were let in by another schema what a real API server says', async () => {
-  await redefine(definition(samples.map(() => anything)), 'Lax');
-  const first = candidates('old', ([before]) => before);
-  const then = candidates('old', ([, after]) => after);
-  for (const [object] of first) await send('POST', objects, object);
-  await redefine(strict, 'Strict');
-  for (const [{ metadata, spec }, schema] of then) {
-    const old = (await send('GET', `${objects}/${metadata.name}`)).body as unknown as KubeObject;
+  await replaceCrd(buildCrd(samples.map(() => permissiveSchema)), 'Lax');
+  const first = buildObjects('old', ([before]) => before);
+  const updated = buildObjects('old', ([, after]) => after);
+  for (const [object] of first) await send('POST', objectsPath, object);
+  await replaceCrd(strictCrd, 'Strict');
+  for (const [{ metadata, spec }, schema] of updated) {
+    const old = (await send('GET', `${objectsPath}/${metadata.name}`)).body as unknown as KubeObject;
     const next = { ...old, spec };
-    const theirs = await send('PUT', `${objects}/${metadata.name}?dryRun=All&fieldValidation=Ignore`, next);
-    const ours = outcomeOf(() => admitCustom(strict, type, next, old, { fieldValidation: 'Ignore' }).object);
-    expect(ours, JSON.stringify({ schema, old: old['spec'], spec })).toEqual(outcomeIn(theirs));
+    const realResponse = await send('PUT', `${objectsPath}/${metadata.name}?dryRun=All&fieldValidation=Ignore`, next);
+    const sandboxOutcome = outcomeOfSandbox(
+      () => admitCustomResource(strictCrd, type, next, old, { fieldValidation: 'Ignore' }).object,
+    );
+    expect(sandboxOutcome, JSON.stringify({ schema, old: old['spec'], spec })).toEqual(outcomeOfResponse(realResponse));
   }
 });
 
 /** Those that the sandbox emulates; it refuses the definition of others. */
-function drawn(count: number): Sample[] {
-  const random = seeded(firstSeed);
-  const kept: Sample[] = [];
-  while (kept.length < count) {
-    const sample = sampleOf(random, 8);
+function generateSamples(count: number): SchemaSample[] {
+  const random = seededRandom(firstSeed);
+  const supported: SchemaSample[] = [];
+  while (supported.length < count) {
+    const sample = generateSchemaSample(random, 8);
     try {
-      schemaFor(definition([sample.schema]), type.version);
-      kept.push(sample);
+      getCompiledCrdSchema(buildCrd([sample.schema]), type.version);
+      supported.push(sample);
     } catch (error) {
       if (!(error instanceof ApiError) || error.reason !== 'Unsupported') throw error;
     }
   }
-  return kept;
+  return supported;
 }
 
-function definition(schemas: readonly object[]): KubeObject {
+function buildCrd(schemas: readonly object[]): KubeObject {
   const properties = Object.fromEntries(schemas.map((schema, i) => [`s${i}`, schema]));
   const openAPIV3Schema = { type: 'object', properties: { spec: { type: 'object', properties } } };
   return {
@@ -103,55 +107,58 @@ function definition(schemas: readonly object[]): KubeObject {
   };
 }
 
-function candidates(
+function buildObjects(
   prefix: string,
-  of: (pair: Sample['values'][number]) => unknown,
-): (readonly [KubeObject, Sample['schema']])[] {
+  selectValue: (pair: SchemaSample['values'][number]) => unknown,
+): (readonly [KubeObject, SchemaSample['schema']])[] {
   return samples.flatMap(({ schema, values }, i) =>
     values.map((pair, j) => {
       const metadata = { namespace: 'default', name: `${prefix}-${i}-${j}` };
       return [
-        { apiVersion: 'samples.example.com/v1', kind: 'Sample', metadata, spec: { [`s${i}`]: of(pair) } },
+        { apiVersion: 'samples.example.com/v1', kind: 'Sample', metadata, spec: { [`s${i}`]: selectValue(pair) } },
         schema,
       ];
     }),
   );
 }
 
-interface Answer {
+interface ApiResponse {
   readonly code: number;
   readonly body: { readonly message: string; readonly details?: { readonly causes?: readonly object[] } };
 }
 
-async function send(method: string, path: string, body?: unknown): Promise<Answer> {
-  const answer = await fetch(address + path, {
+async function send(method: string, path: string, body?: unknown): Promise<ApiResponse> {
+  const response = await fetch(address + path, {
     method,
     headers: { 'Content-Type': 'application/json' },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
-  const text = await answer.text();
-  return { code: answer.status, body: (text.startsWith('{') ? JSON.parse(text) : { message: text }) as Answer['body'] };
+  const text = await response.text();
+  return {
+    code: response.status,
+    body: (text.startsWith('{') ? JSON.parse(text) : { message: text }) as ApiResponse['body'],
+  };
 }
 
-async function redefine(next: KubeObject, schema: 'Strict' | 'Lax'): Promise<void> {
-  const path = `${definitions}/${next.metadata.name}`;
+async function replaceCrd(next: KubeObject, schema: 'Strict' | 'Lax'): Promise<void> {
+  const path = `${crdsPath}/${next.metadata.name}`;
   const { metadata } = (await send('GET', path)).body as unknown as KubeObject;
   const { code, body } = await send('PUT', path, { ...next, metadata });
   if (code !== 200) throw new Error(body.message);
-  await inForce(schema);
+  await waitForSchema(schema);
 }
 
 /** The server takes a new schema up some time after it has accepted it; `[]` keeps the lax one only. */
-async function inForce(schema: 'Strict' | 'Lax'): Promise<void> {
-  const at = samples.findIndex((sample) => sample.schema['type'] === 'string');
+async function waitForSchema(schema: 'Strict' | 'Lax'): Promise<void> {
+  const index = samples.findIndex((sample) => sample.schema['type'] === 'string');
   const object = {
     apiVersion: 'samples.example.com/v1',
     kind: 'Sample',
     metadata: { name: 'probe' },
-    spec: { [`s${at}`]: [] },
+    spec: { [`s${index}`]: [] },
   };
-  const wanted = schema === 'Strict' ? 422 : 201;
-  while ((await send('POST', `${objects}?dryRun=All`, object)).code !== wanted) {
+  const expectedCode = schema === 'Strict' ? 422 : 201;
+  while ((await send('POST', `${objectsPath}?dryRun=All`, object)).code !== expectedCode) {
     await new Promise((resolve) => setTimeout(resolve, 200));
   }
 }
@@ -159,22 +166,26 @@ async function inForce(schema: 'Strict' | 'Lax'): Promise<void> {
 interface Outcome {
   readonly code: number;
   /** What is stored, or what is said; the fields of an object are looked at in no certain order. */
-  readonly told: unknown;
+  readonly content: unknown;
   readonly causes?: unknown;
 }
 
-function outcomeIn({ code, body }: Answer): Outcome {
-  if (code < 300) return { code: 200, told: (body as unknown as KubeObject)['spec'] };
-  return { code, told: inOrder(body.message), causes: (body.details?.causes ?? []).map(causeText).toSorted() };
+function outcomeOfResponse({ code, body }: ApiResponse): Outcome {
+  if (code < 300) return { code: 200, content: (body as unknown as KubeObject)['spec'] };
+  return {
+    code,
+    content: sortedMessageParts(body.message),
+    causes: (body.details?.causes ?? []).map(causeText).toSorted(),
+  };
 }
 
-function outcomeOf(run: () => KubeObject): Outcome {
+function outcomeOfSandbox(run: () => KubeObject): Outcome {
   try {
-    return { code: 200, told: run()['spec'] };
+    return { code: 200, content: run()['spec'] };
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
+    if (!(error instanceof StatusError)) throw error;
     const causes = (error.details?.causes ?? []).map(causeText).toSorted();
-    return { code: error.code, told: inOrder(error.message), causes };
+    return { code: error.code, content: sortedMessageParts(error.message), causes };
   }
 }
 
@@ -182,6 +193,6 @@ function causeText(cause: { reason?: string; field?: string; message?: string })
   return JSON.stringify([cause.reason, cause.field, cause.message]);
 }
 
-function inOrder(message: string): readonly string[] {
+function sortedMessageParts(message: string): readonly string[] {
   return message.split(/, |: \[|\]$/).toSorted();
 }

@@ -1,27 +1,34 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
-import { Annotation, ForeignLabel } from '../../src/machines/engine/annotations.ts';
-import { defineKind, type Kind } from '../../src/machines/engine/kind.ts';
-import { defaultSettings } from '../../src/machines/engine/settings.ts';
+import { Annotation, KubernetesLabel } from '../../src/machines/engine/annotations.ts';
+import { defineKind, type KindDefinition } from '../../src/machines/engine/kind.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/settings.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { at, Scene } from '../scenarios/bench.ts';
-import { anAuthority } from '../support/certificates.ts';
-import { conditionOf, isReady, type Manifest, namespace, readyCloud, withOther } from '../support/cloud.ts';
-import { apiBench } from './api-bench.ts';
+import { valueAtPath, ScenarioContext } from '../scenarios/bench.ts';
+import { createTestCa } from '../support/certificates.ts';
+import {
+  conditionOf,
+  isReady,
+  type ResourceManifest,
+  namespace,
+  createReadyCluster,
+  withClientOverrides,
+} from '../support/cloud.ts';
+import { startApiServerHarness } from './api-bench.ts';
 import { specsCoveringAllFields } from './field-values.ts';
-import { kindOf } from './refusals.ts';
+import { getKindDefinition } from './refusals.ts';
 
-let bench: Awaited<ReturnType<typeof apiBench>>;
+let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
 
-beforeAll(async () => (bench = await apiBench()));
-afterAll(() => bench?.end());
+beforeAll(async () => (harness = await startApiServerHarness()));
+afterAll(() => harness?.end());
 
 it('an API with 4 replicas becomes Ready', async () => {
-  const scene = new Scene(bench, await bench.namespace());
-  await scene.cloud({ keystone: { replicas: 4 } });
-  const deployment = await scene.need('Deployment', 'keystone-api');
-  expect(at(deployment, 'status.availableReplicas')).toBe(4);
+  const scene = new ScenarioContext(harness, await harness.createNamespace());
+  await scene.createKeystoneStack({ keystone: { replicas: 4 } });
+  const deployment = await scene.getOrThrow('Deployment', 'keystone-api');
+  expect(valueAtPath(deployment, 'status.availableReplicas')).toBe(4);
   expect(deployment.metadata.annotations).not.toHaveProperty([Annotation.restored]);
 });
 
@@ -37,7 +44,7 @@ it.each(kinds.map(({ type }) => type.kind))('%s › no field value causes false 
   expect(applied.size).toBeGreaterThan(0);
   for (const { type, desired, stored } of applied.values()) {
     const { uid: _, resourceVersion: __, ...metadata } = desired.metadata;
-    const real = await bench.client.apply(type, { ...desired, metadata }, { dryRun: true });
+    const real = await harness.client.apply(type, { ...desired, metadata }, { dryRun: true });
     expect.soft(comparableSpec(stored), `${type.kind}/${metadata.name}`).toEqual(comparableSpec(real));
   }
 });
@@ -53,13 +60,13 @@ const nodes = [1, 2, 3, 4, 5].map((index) => ({ name: `node-${index}` }));
 
 /** Brings up a resource. Returns the objects that the operator applied, and the ones that it repaired or recreated. */
 async function reconcileInSandbox(kind: string, spec: object) {
-  const cloud = await readyCloud(dependenciesOf(kind), { nodes });
+  const cloud = await createReadyCluster(dependenciesOf(kind), { nodes });
   const { admin, clock, world } = cloud;
-  const labels = { [ForeignLabel.podSecurity]: 'privileged' };
+  const labels = { [KubernetesLabel.podSecurity]: 'privileged' };
   await admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { labels } });
   const status = { allocatable: { cpu: '1E', memory: '1e30', pods: '1k' } };
   for (const { name } of nodes) await admin.mergePatch(Builtin.Node, { name }, { status }, { subresource: 'status' });
-  const { key, certificate } = await anAuthority();
+  const { key, certificate } = await createTestCa();
   const stringData = { 'tls.key': key, 'tls.crt': certificate };
   await admin.create(Builtin.Secret, {
     apiVersion: 'v1',
@@ -90,9 +97,9 @@ async function reconcileInSandbox(kind: string, spec: object) {
       return client.delete(type, ref, options);
     },
   };
-  const settings = { ...defaultSettings, allowPrivileged: true };
+  const settings = { ...defaultOperatorConfig, allowPrivileged: true };
   const operator = await cloud.start({
-    client: withOther(client, recorder),
+    client: withClientOverrides(client, recorder),
     settings,
     kinds: withStubbedChildren(kind),
   });
@@ -104,32 +111,36 @@ async function reconcileInSandbox(kind: string, spec: object) {
   await cloud.apply(kind, 'test', initial as object);
   const resource = () => cloud.cr(kind, 'test');
   // The sandbox has no controller that makes the public endpoints of a control plane ready.
-  const isUp = () => isReady(resource()) || at(resource(), 'status.phase') === 'Ready';
-  await clock.until(() => isUp() || repairs.size > 0);
+  const isUp = () => isReady(resource()) || valueAtPath(resource(), 'status.phase') === 'Ready';
+  await clock.advanceUntil(() => isUp() || repairs.size > 0);
   const message = `${JSON.stringify(spec)}: ${conditionOf(resource(), 'Ready')?.message}`;
   expect(isUp() || repairs.size > 0, message).toBe(true);
   world.stop();
   await cloud.apply(kind, 'test', spec);
-  await clock.until(() => repairs.size > 0, 5000);
+  await clock.advanceUntil(() => repairs.size > 0, 5000);
   operator.kill();
   return { objects, repairs: [...repairs] };
 }
 
 /** The resources of a control plane become Ready without creating anything, because their kinds have their own tests. */
-function withStubbedChildren(tested: string): readonly Kind[] {
-  const childTypes = kindOf({ kind: tested }).children.map(({ type }) => type);
-  const plan = { version: 1, steps: { Deployed: { about: 'Does nothing.', apply: [] } } };
+function withStubbedChildren(tested: string): readonly KindDefinition[] {
+  const childTypes = getKindDefinition({ kind: tested }).managedResources.map(({ type }) => type);
+  const plan = { version: 1, steps: { Deployed: { description: 'Does nothing.', resources: [] } } };
   return kinds.map((kind) => (childTypes.includes(kind.type) ? defineKind(kind.declaration, plan) : kind));
 }
 
 /** Returns the resources that a kind refers to by default, directly or indirectly. */
-function dependenciesOf(kind: string): Manifest[] {
-  const { declaration, plan } = kindOf({ kind });
-  const spec = declaration.spec.parse(declaration.minimal ?? {});
-  const manifests = Object.values(plan.uses ?? {}).flatMap((use): Manifest[] => {
+function dependenciesOf(kind: string): ResourceManifest[] {
+  const { declaration, plan } = getKindDefinition({ kind });
+  const spec = declaration.spec.parse(declaration.minimalSpec ?? {});
+  const manifests = Object.values(plan.dependencies ?? {}).flatMap((use): ResourceManifest[] => {
     const name = use.ref(spec);
-    const { shape } = kindOf(use).declaration.spec;
-    const dependency: Manifest = [use.kind, name ?? '', 'leastPrivilege' in shape ? { leastPrivilege: true } : {}];
+    const { shape } = getKindDefinition(use).declaration.spec;
+    const dependency: ResourceManifest = [
+      use.kind,
+      name ?? '',
+      'leastPrivilege' in shape ? { leastPrivilege: true } : {},
+    ];
     return name === undefined ? [] : [...dependenciesOf(use.kind), dependency];
   });
   return [...new Map(manifests.map((manifest) => [manifest[0], manifest])).values()];

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { conditionOf, keystoneJobs, Scene } from '../scenarios/bench.ts';
+import { conditionOf, keystoneJobNames, ScenarioContext } from '../scenarios/bench.ts';
 import { byTier } from '../support/tier.ts';
-import { apiBench } from './api-bench.ts';
-import { requests } from './operator.ts';
+import { startApiServerHarness } from './api-bench.ts';
+import { readOperatorRequests } from './operator.ts';
 
 /** The operator is killed as soon as Keystone has a condition with this type and status. */
-const moments = byTier({
+const killPoints = byTier({
   gate: [['DBCreated', 'True']],
   nightly: [
     ['Ready', 'False'],
@@ -13,30 +13,30 @@ const moments = byTier({
   ],
 });
 
-let bench: Awaited<ReturnType<typeof apiBench>>;
-beforeAll(async () => void (bench = await apiBench()));
-afterAll(() => bench?.end());
+let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
+beforeAll(async () => void (harness = await startApiServerHarness()));
+afterAll(() => harness?.end());
 
-it.each(moments)('runs each Job once and keeps its Secrets after SIGKILL at %s=%s', async (type, status) => {
-  const scene = new Scene(bench, await bench.namespace());
+it.each(killPoints)('runs each Job once and keeps its Secrets after SIGKILL at %s=%s', async (type, status) => {
+  const scene = new ScenarioContext(harness, await harness.createNamespace());
   for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await scene.create(kind, kind.toLowerCase());
-  await scene.until(
+  await scene.waitFor(
     `${type} is ${status}`,
     async () => conditionOf(await scene.get('Keystone', 'keystone'), type)?.status === status,
   );
-  await bench.operator.kill();
-  const secrets = await scene.generated();
-  const jobs = await scene.jobs();
-  await bench.operator.start();
-  await scene.ready('Keystone', 'keystone');
-  await scene.ready('MariaDB', 'mariadb');
+  await harness.operator.kill();
+  const secrets = await scene.generatedSecretData();
+  const jobs = await scene.jobUids();
+  await harness.operator.start();
+  await scene.waitForReady('Keystone', 'keystone');
+  await scene.waitForReady('MariaDB', 'mariadb');
   await scene.settle();
 
-  expect(await scene.generated()).toMatchObject(secrets);
-  expect(await scene.jobs()).toMatchObject(jobs);
-  expect(Object.keys(await scene.jobs()).toSorted()).toEqual(keystoneJobs);
+  expect(await scene.generatedSecretData()).toMatchObject(secrets);
+  expect(await scene.jobUids()).toMatchObject(jobs);
+  expect(Object.keys(await scene.jobUids()).toSorted()).toEqual(keystoneJobNames);
   // A request that SIGKILL interrupts can create its Job without a 201 in the audit log.
-  const created = requests()
+  const created = readOperatorRequests()
     .filter(({ namespace, resource, code }) => namespace === scene.namespace && resource === 'jobs' && code === 201)
     .map(({ name }) => name);
   expect(created).toEqual([...new Set(created)]);

@@ -1,21 +1,23 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { defaultSettings } from '../../src/machines/engine/settings.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/settings.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/config.ts';
 import { createOperator, type Operator } from '../../src/runtime/operator.ts';
-import { servePages, type HttpServer } from '../../src/runtime/serving/http.ts';
+import { startWebServer, type HttpServer } from '../../src/runtime/serving/http.ts';
 import { systemClock, systemRandom } from '../../src/runtime/system.ts';
-import { clusterAccess } from '../../src/web/access/cluster-access.ts';
-import { asWhoAsks } from '../../src/web/access/in-cluster.ts';
-import { mountWeb } from '../../src/web/web.ts';
-import { silent } from '../support/cloud.ts';
+import { createClusterAuthenticator } from '../../src/web/access/cluster-access.ts';
+import { dryRunAsRequestUser } from '../../src/web/access/in-cluster.ts';
+import { mountWebUiAndApi } from '../../src/web/web.ts';
+import { silentLogger } from '../support/cloud.ts';
 
-const place = (name: string): string => process.env[`TEST_${name}`] ?? '';
+const testClusterEnv = (name: string): string => process.env[`TEST_${name}`] ?? '';
 const kubectl = (...args: string[]): string =>
-  execFileSync(place('KUBECTL'), ['--kubeconfig', place('KUBECONFIG'), ...args], { encoding: 'utf8' });
+  execFileSync(testClusterEnv('KUBECTL'), ['--kubeconfig', testClusterEnv('KUBECONFIG'), ...args], {
+    encoding: 'utf8',
+  });
 
 let client: HttpKubeClient;
 let operator: Operator;
@@ -34,7 +36,7 @@ beforeAll(async () => {
       metadata: { name: 'cache', namespace },
       spec: {},
     };
-    execFileSync(place('KUBECTL'), ['--kubeconfig', place('KUBECONFIG'), 'apply', '-f', '-'], {
+    execFileSync(testClusterEnv('KUBECTL'), ['--kubeconfig', testClusterEnv('KUBECONFIG'), 'apply', '-f', '-'], {
       input: JSON.stringify(manifest),
     });
   }
@@ -69,31 +71,31 @@ beforeAll(async () => {
   tokens['one'] = kubectl('create', 'token', 'reader', '-n', 'web-one').trim();
   tokens['all'] = kubectl('create', 'token', 'reader', '-n', 'web-two').trim();
   tokens['none'] = kubectl('create', 'token', 'nobody', '-n', 'web-one').trim();
-  const access = await loadKubeConfig({ clock: systemClock, kubeconfig: place('OPERATOR_KUBECONFIG') });
+  const access = await loadKubeConfig({ clock: systemClock, kubeconfig: testClusterEnv('OPERATOR_KUBECONFIG') });
   client = new HttpKubeClient(access, { clock: systemClock, userAgent: 'web-test' });
   operator = await createOperator({
     client,
     clock: systemClock,
     random: systemRandom,
     kinds,
-    settings: defaultSettings,
+    settings: defaultOperatorConfig,
     identity: 'web-test',
     ownNamespace: 'openstack-operator',
-    log: silent,
+    log: silentLogger,
   });
-  await operator.caches.synced();
-  server = await servePages({
+  await operator.caches.waitForSync();
+  server = await startWebServer({
     clock: systemClock,
     port: 0,
     mount: (app) => {
       const folder = join(import.meta.dirname, '..', '..', 'visualizations');
       const { view } = operator;
-      ({ close } = mountWeb(app, {
+      ({ close } = mountWebUiAndApi(app, {
         view,
         clock: systemClock,
-        access: clusterAccess({ client, clock: systemClock, view }),
-        dryRunFor: asWhoAsks(client),
-        signsIn: true,
+        authenticate: createClusterAuthenticator({ client, clock: systemClock, view }),
+        dryRunFor: dryRunAsRequestUser(client),
+        requiresSignIn: true,
         epoch: 'e',
         folder,
       }));
@@ -110,41 +112,44 @@ afterAll(async () => {
   kubectl('delete', 'clusterrolebinding,clusterrole', 'web-reader');
 });
 
-async function ask(path: string, who?: string) {
-  const headers = who === undefined ? {} : { Authorization: `Bearer ${tokens[who] ?? who}` };
+async function get(path: string, user?: string) {
+  const headers = user === undefined ? {} : { Authorization: `Bearer ${tokens[user] ?? user}` };
   const response = await fetch(server.url + path, { headers, redirect: 'manual' });
   return { status: response.status, text: await response.text() };
 }
 
 describe('the web view on a real API server', () => {
   it('lets nobody in without a token that the API server knows', async () => {
-    expect((await ask('/api/v1/resources')).status).toBe(401);
-    expect((await ask('/api/v1/resources', `${tokens['one']}x`)).status).toBe(401);
-    expect((await ask('/')).status).toBe(303);
+    expect((await get('/api/v1/resources')).status).toBe(401);
+    expect((await get('/api/v1/resources', `${tokens['one']}x`)).status).toBe(401);
+    expect((await get('/')).status).toBe(303);
   });
 
   it.each([
     ['one', ['web-one']],
     ['all', ['web-one', 'web-two']],
     ['none', []],
-  ])('shows %s what it may list: %j', async (who, seen) => {
-    const { items } = JSON.parse((await ask('/api/v1/resources?q=cache', who)).text) as {
+  ])('shows %s what it may list: %j', async (user, visibleNamespaces) => {
+    const { items } = JSON.parse((await get('/api/v1/resources?q=cache', user)).text) as {
       items: { namespace: string }[];
     };
     // Other suites have resources on this cluster too.
-    const own = items.map(({ namespace }) => namespace).filter((name) => name.startsWith('web-'));
-    expect(own).toEqual(seen);
-    const { counts } = JSON.parse((await ask('/api/v1/statemachines/Memcached', who)).text) as {
+    const testNamespaces = items.map(({ namespace }) => namespace).filter((name) => name.startsWith('web-'));
+    expect(testNamespaces).toEqual(visibleNamespaces);
+    const { counts } = JSON.parse((await get('/api/v1/statemachines/Memcached', user)).text) as {
       counts: Record<string, number>;
     };
-    expect(Object.values(counts).reduce((sum, count) => sum + count, 0)).toBeGreaterThanOrEqual(seen.length);
+    expect(Object.values(counts).reduce((sum, count) => sum + count, 0)).toBeGreaterThanOrEqual(
+      visibleNamespaces.length,
+    );
     for (const namespace of ['web-one', 'web-two']) {
-      const expected = (seen as string[]).includes(namespace) ? 200 : 404;
-      expect((await ask(`/api/v1/resources/Memcached/${namespace}/cache`, who)).status).toBe(expected);
-      expect((await ask(`/resources/Memcached/${namespace}/cache`, who)).status).toBe(expected);
+      const expected = (visibleNamespaces as string[]).includes(namespace) ? 200 : 404;
+      expect((await get(`/api/v1/resources/Memcached/${namespace}/cache`, user)).status).toBe(expected);
+      expect((await get(`/resources/Memcached/${namespace}/cache`, user)).status).toBe(expected);
     }
-    const pages = await Promise.all(['/', '/resources', '/dependencies'].map((path) => ask(path, who)));
-    for (const { text } of pages) if (!(seen as string[]).includes('web-two')) expect(text).not.toContain('web-two');
+    const pages = await Promise.all(['/', '/resources', '/dependencies'].map((path) => get(path, user)));
+    for (const { text } of pages)
+      if (!(visibleNamespaces as string[]).includes('web-two')) expect(text).not.toContain('web-two');
   });
 
   it('tells what was told of a resource, asked by what its Events are about', async () => {
@@ -168,15 +173,15 @@ describe('the web view on a real API server', () => {
         uid,
       },
     };
-    execFileSync(place('KUBECTL'), ['--kubeconfig', place('KUBECONFIG'), 'create', '-f', '-'], {
+    execFileSync(testClusterEnv('KUBECTL'), ['--kubeconfig', testClusterEnv('KUBECONFIG'), 'create', '-f', '-'], {
       input: JSON.stringify(event),
     });
-    const { status, text } = await ask('/api/v1/resources/Memcached/web-one/cache/events', 'one');
+    const { status, text } = await get('/api/v1/resources/Memcached/web-one/cache/events', 'one');
     expect(status, text).toBe(200);
     expect(JSON.parse(text)).toMatchObject({ items: [{ object: 'Memcached/cache', message: 'something was said' }] });
-    expect((await ask('/api/v1/resources/Memcached/web-one/cache/events', 'none')).status).toBe(404);
+    expect((await get('/api/v1/resources/Memcached/web-one/cache/events', 'none')).status).toBe(404);
     // May list Memcacheds everywhere, and Events nowhere.
-    const hidden = await ask('/api/v1/resources/Memcached/web-one/cache/events', 'all');
+    const hidden = await get('/api/v1/resources/Memcached/web-one/cache/events', 'all');
     expect(JSON.parse(hidden.text)).toEqual({ items: [], hidden: ['Event'] });
   });
 });

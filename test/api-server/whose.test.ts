@@ -2,145 +2,154 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, refOf, type KubeObject } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
-import { selectorFor } from '../../src/machines/engine/ownership.ts';
-import { conditionOf, Scene, typeOf } from '../scenarios/bench.ts';
-import { apiBench } from './api-bench.ts';
-import { isWrite, requests } from './operator.ts';
-import { personWho, secondOperator } from './person.ts';
+import { selectorLabels } from '../../src/machines/engine/ownership.ts';
+import { conditionOf, ScenarioContext, resourceTypeOf } from '../scenarios/bench.ts';
+import { startApiServerHarness } from './api-bench.ts';
+import { isWriteRequest, readOperatorRequests } from './operator.ts';
+import { createUserWithPermission, installSecondOperator } from './person.ts';
 
-let bench: Awaited<ReturnType<typeof apiBench>>;
+let harness: Awaited<ReturnType<typeof startApiServerHarness>>;
 
-beforeAll(async () => (bench = await apiBench()));
-afterAll(() => bench?.end());
+beforeAll(async () => (harness = await startApiServerHarness()));
+afterAll(() => harness?.end());
 
 describe.concurrent('an object that a user with only the create permission added', () => {
   it('is used for nothing and stays as it is, is told, and when it goes all comes up', async () => {
-    const scene = new Scene(bench, await bench.namespace());
-    const maker = await personWho(scene, 'create', 'secrets');
-    const claimer = await personWho(scene, 'create', 'persistentvolumeclaims');
-    const planted = {
+    const scene = new ScenarioContext(harness, await harness.createNamespace());
+    const creator = await createUserWithPermission(scene, 'create', 'secrets');
+    const pvcCreator = await createUserWithPermission(scene, 'create', 'persistentvolumeclaims');
+    const forged = {
       MariaDB: [
-        await maker.create(Builtin.Secret, secretLike('MariaDB', 'root-password', { password: 'chosen' }, scene)),
-        await claimer.create(
+        await creator.create(Builtin.Secret, forgedSecret('MariaDB', 'root-password', { password: 'chosen' }, scene)),
+        await pvcCreator.create(
           Builtin.PersistentVolumeClaim,
-          claim(marksOf('MariaDB', 'server', scene, 'data-mariadb-0')),
+          buildPvc(forgedMetadata('MariaDB', 'server', scene, 'data-mariadb-0')),
         ),
       ],
       Keystone: [
-        await maker.create(Builtin.Secret, secretLike('Keystone', 'db-password', { password: 'chosen' }, scene)),
-        await maker.create(Builtin.Secret, secretLike('Keystone', 'admin-password', { password: 'chosen' }, scene)),
-        await maker.create(Builtin.Secret, secretLike('Keystone', 'fernet-keys', { '0': 'chosen', '1': 'too' }, scene)),
+        await creator.create(Builtin.Secret, forgedSecret('Keystone', 'db-password', { password: 'chosen' }, scene)),
+        await creator.create(Builtin.Secret, forgedSecret('Keystone', 'admin-password', { password: 'chosen' }, scene)),
+        await creator.create(
+          Builtin.Secret,
+          forgedSecret('Keystone', 'fernet-keys', { '0': 'chosen', '1': 'too' }, scene),
+        ),
       ],
     };
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await scene.create(kind, kind.toLowerCase());
     for (const kind of ['MariaDB', 'Keystone'] as const) {
-      for (let left = planted[kind]; left.length > 0;) {
-        const found = await inTheWay(scene, kind, left);
-        await untouched(scene, [...left, ...(kind === 'MariaDB' ? planted.Keystone : [])]);
-        expect(workloadsMade(scene, kind)).toEqual([]);
-        await bench.client.delete(typeOf(found.kind), refOf(found));
-        left = left.filter((each) => each !== found);
+      for (let remaining = forged[kind]; remaining.length > 0;) {
+        const found = await waitForNameConflict(scene, kind, remaining);
+        await expectUntouched(scene, [...remaining, ...(kind === 'MariaDB' ? forged.Keystone : [])]);
+        expect(listWorkloadWrites(scene, kind)).toEqual([]);
+        await harness.client.delete(resourceTypeOf(found.kind), refOf(found));
+        remaining = remaining.filter((each) => each !== found);
       }
-      await scene.until(
+      await scene.waitFor(
         `${kind} is stopped by nothing`,
-        async () => conditionOf(await crOf(scene, kind), 'Stalled')?.status === 'False',
+        async () => conditionOf(await getCustomResource(scene, kind), 'Stalled')?.status === 'False',
       );
     }
-    for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await scene.ready(kind, kind.toLowerCase());
+    for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await scene.waitForReady(kind, kind.toLowerCase());
     // The record that was forged says that two of them have run.
-    expect(Object.keys(await scene.jobs()).toSorted()).toEqual([
+    expect(Object.keys(await scene.jobUids()).toSorted()).toEqual([
       'keystone-bootstrap',
       'keystone-db-create',
       'keystone-db-sync',
     ]);
-    expect(JSON.stringify(await scene.generated())).not.toContain(base64('chosen'));
-    await Promise.all([maker.close(), claimer.close()]);
+    expect(JSON.stringify(await scene.generatedSecretData())).not.toContain(base64('chosen'));
+    await Promise.all([creator.close(), pvcCreator.close()]);
   });
 
   it('is taken over where somebody who may change the resource names that very object, and only there', async () => {
-    const scene = new Scene(bench, await bench.namespace());
-    const maker = await personWho(scene, 'create', 'secrets');
-    const claimer = await personWho(scene, 'create', 'persistentvolumeclaims');
-    const carer = await personWho(scene, 'patch', 'mariadbs.openstack.k8s.io');
-    const secret = secretLike('MariaDB', 'root-password', { password: 'of the cloud before' }, scene);
+    const scene = new ScenarioContext(harness, await harness.createNamespace());
+    const creator = await createUserWithPermission(scene, 'create', 'secrets');
+    const pvcCreator = await createUserWithPermission(scene, 'create', 'persistentvolumeclaims');
+    const editor = await createUserWithPermission(scene, 'patch', 'mariadbs.openstack.k8s.io');
+    const secret = forgedSecret('MariaDB', 'root-password', { password: 'of the cloud before' }, scene);
     delete secret.metadata.annotations?.[Annotation.record];
-    const root = await maker.create(Builtin.Secret, secret);
-    const marks = marksOf('MariaDB', 'server', scene, 'data-mariadb-0');
-    const volume = await claimer.create(Builtin.PersistentVolumeClaim, claim(marks));
-    const adopt = (by: KubeClient, ...asked: string[]): Promise<KubeObject> =>
-      by.mergePatch(
-        typeOf('MariaDB'),
+    const root = await creator.create(Builtin.Secret, secret);
+    const metadata = forgedMetadata('MariaDB', 'server', scene, 'data-mariadb-0');
+    const volume = await pvcCreator.create(Builtin.PersistentVolumeClaim, buildPvc(metadata));
+    const adopt = (client: KubeClient, ...entries: string[]): Promise<KubeObject> =>
+      client.mergePatch(
+        resourceTypeOf('MariaDB'),
         { namespace: scene.namespace, name: 'mariadb' },
-        { metadata: { annotations: { [Annotation.adopt]: asked.join(',') } } },
+        { metadata: { annotations: { [Annotation.adopt]: entries.join(',') } } },
       );
-    const named = ({ kind, metadata: { name } }: KubeObject, { metadata: { uid } }: KubeObject): string =>
+    const adoptionEntry = ({ kind, metadata: { name } }: KubeObject, { metadata: { uid } }: KubeObject): string =>
       `${kind}/${name}=${uid}`;
     await scene.create('MariaDB', 'mariadb');
-    await inTheWay(scene, 'MariaDB', [root]);
-    for (const person of [maker, claimer])
-      await expect(adopt(person, named(root, root))).rejects.toMatchObject({ reason: 'Forbidden' });
+    await waitForNameConflict(scene, 'MariaDB', [root]);
+    for (const user of [creator, pvcCreator])
+      await expect(adopt(user, adoptionEntry(root, root))).rejects.toMatchObject({ reason: 'Forbidden' });
     // Nor may who changes the resource alone: somebody who may change the object hands it over.
-    await adopt(carer, named(root, root), named(volume, root));
-    await untouched(scene, [root, volume]);
-    const handed = { metadata: { annotations: { [Annotation.allowAdoptionBy]: 'MariaDB/mariadb' } } };
-    for (const each of [root, volume]) await bench.client.mergePatch(typeOf(each.kind), refOf(each), handed);
-    await inTheWay(scene, 'MariaDB', [volume]);
-    await untouched(scene, [volume]);
-    expect(workloadsMade(scene, 'MariaDB')).toEqual([]);
-    await adopt(carer, named(root, root), named(volume, volume));
-    await scene.ready('MariaDB', 'mariadb');
+    await adopt(editor, adoptionEntry(root, root), adoptionEntry(volume, root));
+    await expectUntouched(scene, [root, volume]);
+    const allowAdoption = { metadata: { annotations: { [Annotation.allowAdoptionBy]: 'MariaDB/mariadb' } } };
+    for (const each of [root, volume])
+      await harness.client.mergePatch(resourceTypeOf(each.kind), refOf(each), allowAdoption);
+    await waitForNameConflict(scene, 'MariaDB', [volume]);
+    await expectUntouched(scene, [volume]);
+    expect(listWorkloadWrites(scene, 'MariaDB')).toEqual([]);
+    await adopt(editor, adoptionEntry(root, root), adoptionEntry(volume, volume));
+    await scene.waitForReady('MariaDB', 'mariadb');
     for (const before of [root, volume]) {
-      const now = await scene.need(before.kind, before.metadata.name);
-      expect(now.metadata.uid).toBe(before.metadata.uid);
-      expect(now['data']).toEqual(before['data']);
-      expect(now.metadata.annotations?.[Annotation.proof]).not.toBe(invented);
+      const current = await scene.getOrThrow(before.kind, before.metadata.name);
+      expect(current.metadata.uid).toBe(before.metadata.uid);
+      expect(current['data']).toEqual(before['data']);
+      expect(current.metadata.annotations?.[Annotation.proof]).not.toBe(forgedSignature);
     }
-    expect(await crOf(scene, 'MariaDB')).toMatchObject({ status: { dataID: volume.metadata.uid } });
-    await Promise.all([maker, claimer, carer].map((person) => person.close()));
+    expect(await getCustomResource(scene, 'MariaDB')).toMatchObject({ status: { dataID: volume.metadata.uid } });
+    await Promise.all([creator, pvcCreator, editor].map((user) => user.close()));
   });
 
   it('is in the way as much where it does not even look like ours', async () => {
-    const scene = new Scene(bench, await bench.namespace());
-    const maker = await personWho(scene, 'create', 'services');
+    const scene = new ScenarioContext(harness, await harness.createNamespace());
+    const creator = await createUserWithPermission(scene, 'create', 'services');
     const metadata = { namespace: scene.namespace, name: 'memcached' };
     const spec = { ports: [{ port: 80 }], selector: { app: 'another' } };
-    const service = await maker.create(Builtin.Service, { apiVersion: 'v1', kind: 'Service', metadata, spec });
+    const service = await creator.create(Builtin.Service, { apiVersion: 'v1', kind: 'Service', metadata, spec });
     await scene.create('Memcached', 'memcached');
-    await inTheWay(scene, 'Memcached', [service]);
-    await untouched(scene, [service]);
+    await waitForNameConflict(scene, 'Memcached', [service]);
+    await expectUntouched(scene, [service]);
     const conditions = ['Deployed', 'Ready'];
     const reasons = async () => {
-      const cr = await crOf(scene, 'Memcached');
+      const cr = await getCustomResource(scene, 'Memcached');
       return conditions.map((type) => conditionOf(cr, type)?.reason);
     };
     expect(await reasons()).toEqual(['NameConflict', 'NameConflict']);
     await scene.delete('Service', 'memcached');
-    await scene.ready('Memcached', 'memcached');
-    await maker.close();
+    await scene.waitForReady('Memcached', 'memcached');
+    await creator.close();
   });
 });
 
 describe('an operator in another namespace', () => {
   it('keeps off what the first one manages, says so, and writes nothing else', async () => {
-    const scene = new Scene(bench, await bench.namespace());
-    await scene.cloud();
+    const scene = new ScenarioContext(harness, await harness.createNamespace());
+    await scene.createKeystoneStack();
     const namespace = `second-${scene.namespace}`;
-    const second = secondOperator(namespace);
+    const second = installSecondOperator(namespace);
     await second.start();
     try {
-      await scene.until('it has told of each', async () => {
-        const told = (await scene.list('Event')).filter(({ reason }) => reason === 'OtherOperator');
+      await scene.waitFor('it has told of each', async () => {
+        const events = (await scene.list('Event')).filter(({ reason }) => reason === 'OtherOperator');
         return ['MariaDB', 'Memcached', 'Keystone'].every((kind) =>
-          told.some(({ regarding }) => (regarding as { kind: string }).kind === kind),
+          events.some(({ regarding }) => (regarding as { kind: string }).kind === kind),
         );
       });
       await scene.patch('Keystone', 'keystone', { spec: { replicas: 2 } });
-      await scene.ready('Keystone', 'keystone');
+      await scene.waitForReady('Keystone', 'keystone');
       await scene.delete('Deployment', 'keystone-api');
-      await scene.until('it is there again', async () => (await scene.get('Deployment', 'keystone-api')) !== undefined);
-      await scene.ready('Keystone', 'keystone');
-      const elsewhere = requests(namespace).filter((request) => isWrite(request) && request.namespace !== namespace);
-      expect(new Set(elsewhere.map(({ resource }) => resource))).toEqual(new Set(['events']));
+      await scene.waitFor(
+        'it is there again',
+        async () => (await scene.get('Deployment', 'keystone-api')) !== undefined,
+      );
+      await scene.waitForReady('Keystone', 'keystone');
+      const foreignWrites = readOperatorRequests(namespace).filter(
+        (request) => isWriteRequest(request) && request.namespace !== namespace,
+      );
+      expect(new Set(foreignWrites.map(({ resource }) => resource))).toEqual(new Set(['events']));
       const warning = second.output.split('\n').find((line) => line.includes(Annotation.operator));
       expect(warning).toContain('openstack-operator');
     } finally {
@@ -149,34 +158,44 @@ describe('an operator in another namespace', () => {
   });
 });
 
-const invented = '00000000:00000000000000000000000000000000';
+const forgedSignature = '00000000:00000000000000000000000000000000';
 
 /** As somebody makes it who has read how ours look. */
-function marksOf(kind: string, component: string, { namespace }: Scene, name: string): KubeObject['metadata'] {
+function forgedMetadata(
+  kind: string,
+  component: string,
+  { namespace }: ScenarioContext,
+  name: string,
+): KubeObject['metadata'] {
   const owner = kind.toLowerCase();
   const labels = {
-    ...selectorFor({ kind, name: owner }, component),
+    ...selectorLabels({ kind, name: owner }, component),
     'app.kubernetes.io/managed-by': 'openstack-operator',
   };
-  const record = { dataID: 'x', jobs: { 'db-create': {}, 'db-sync': {} } };
+  const checkpoint = { dataID: 'x', jobs: { 'db-create': {}, 'db-sync': {} } };
   const annotations = {
     [Annotation.owner]: `${kind}/${owner}`,
-    [Annotation.proof]: invented,
-    [Annotation.record]: JSON.stringify({ ...record, proof: invented }),
+    [Annotation.proof]: forgedSignature,
+    [Annotation.record]: JSON.stringify({ ...checkpoint, proof: forgedSignature }),
   };
   return { namespace, name, labels, annotations };
 }
 
-function secretLike(kind: string, id: string, data: Readonly<Record<string, string>>, scene: Scene): KubeObject {
+function forgedSecret(
+  kind: string,
+  id: string,
+  data: Readonly<Record<string, string>>,
+  scene: ScenarioContext,
+): KubeObject {
   return {
     apiVersion: 'v1',
     kind: 'Secret',
-    metadata: marksOf(kind, id, scene, `${kind.toLowerCase()}-${id}`),
+    metadata: forgedMetadata(kind, id, scene, `${kind.toLowerCase()}-${id}`),
     data: Object.fromEntries(Object.entries(data).map(([key, value]) => [key, base64(value)])),
   };
 }
 
-function claim(metadata: KubeObject['metadata']): KubeObject {
+function buildPvc(metadata: KubeObject['metadata']): KubeObject {
   const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   return { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec };
 }
@@ -185,15 +204,19 @@ function base64(text: string): string {
   return Buffer.from(text).toString('base64');
 }
 
-function crOf(scene: Scene, kind: string): Promise<KubeObject> {
-  return scene.need(kind, kind.toLowerCase());
+function getCustomResource(scene: ScenarioContext, kind: string): Promise<KubeObject> {
+  return scene.getOrThrow(kind, kind.toLowerCase());
 }
 
 /** Waits until the resource is stopped by one of these, as a conflict, and says how to adopt that one. */
-async function inTheWay(scene: Scene, kind: string, objects: readonly KubeObject[]): Promise<KubeObject> {
+async function waitForNameConflict(
+  scene: ScenarioContext,
+  kind: string,
+  objects: readonly KubeObject[],
+): Promise<KubeObject> {
   let found: KubeObject | undefined;
-  await scene.until(`${kind} tells of ${objects.map(({ metadata }) => metadata.name).join(' or ')}`, async () => {
-    const cr = await crOf(scene, kind);
+  await scene.waitFor(`${kind} tells of ${objects.map(({ metadata }) => metadata.name).join(' or ')}`, async () => {
+    const cr = await getCustomResource(scene, kind);
     const { status, reason, message = '' } = conditionOf(cr, 'Stalled') ?? {};
     const isConflict = status === 'True' && reason === 'NameConflict';
     found = objects.find(
@@ -209,29 +232,33 @@ async function inTheWay(scene: Scene, kind: string, objects: readonly KubeObject
 }
 
 /** The operator has written to none of them, no Pod names one, and nobody has changed what was written. */
-async function untouched(scene: Scene, objects: readonly KubeObject[]): Promise<void> {
+async function expectUntouched(scene: ScenarioContext, objects: readonly KubeObject[]): Promise<void> {
   const pods = JSON.stringify(await scene.list('Pod'));
-  const writes = requests().filter(
-    (request) => request.namespace === scene.namespace && isWrite(request) && request.code < 400,
+  const writes = readOperatorRequests().filter(
+    (request) => request.namespace === scene.namespace && isWriteRequest(request) && request.code < 400,
   );
   for (const before of objects) {
     const { name } = before.metadata;
-    const now = await scene.need(before.kind, name);
+    const current = await scene.getOrThrow(before.kind, name);
     // Claims and Services are filled in by Kubernetes.
-    if (before.kind === 'Secret') expect(now).toEqual(before);
-    expect([now.metadata.labels, now.metadata.uid]).toEqual([before.metadata.labels, before.metadata.uid]);
-    expect(now.metadata.annotations ?? {}).toMatchObject(before.metadata.annotations ?? {});
+    if (before.kind === 'Secret') expect(current).toEqual(before);
+    expect([current.metadata.labels, current.metadata.uid]).toEqual([before.metadata.labels, before.metadata.uid]);
+    expect(current.metadata.annotations ?? {}).toMatchObject(before.metadata.annotations ?? {});
     // A Pod does not name the Services it is reached by.
     if (before.kind !== 'Service') expect(pods).not.toContain(`"${name}"`);
-    expect(writes.filter((write) => write.name === name && write.resource === typeOf(before.kind).plural)).toEqual([]);
+    expect(
+      writes.filter((write) => write.name === name && write.resource === resourceTypeOf(before.kind).plural),
+    ).toEqual([]);
   }
 }
 
 /** The workloads that the operator has made for a resource so far, also those that are gone. */
-function workloadsMade({ namespace }: Scene, kind: string): string[] {
+function listWorkloadWrites({ namespace }: ScenarioContext, kind: string): string[] {
   const workloads = ['statefulsets', 'deployments', 'jobs'];
-  return requests()
-    .filter((request) => request.namespace === namespace && isWrite(request) && workloads.includes(request.resource))
+  return readOperatorRequests()
+    .filter(
+      (request) => request.namespace === namespace && isWriteRequest(request) && workloads.includes(request.resource),
+    )
     .map(({ verb, resource, name }) => `${verb} ${resource}/${name}`)
     .filter((request) => request.includes(`/${kind.toLowerCase()}`));
 }

@@ -4,20 +4,20 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { keystone as keystoneKind } from '../../src/machines/keystone.ts';
 import { placement } from '../../src/machines/placement.ts';
-import { Keystone } from './keystone.ts';
-import { run } from './program.ts';
+import { FakeKeystoneServer } from './keystone.ts';
+import { runSubprocess } from './program.ts';
 
-import { programOf, type Given } from './written.ts';
+import { renderJobContainer, type ResourceFixture } from './written.ts';
 
 /** Jobs that write into Keystone: run as the Pod runs them, by what OpenStack itself speaks to Keystone with. */
 const python = process.env['TEST_PYTHON'] ?? '';
-const worst = `'; -- "\\' \\" $x %(y)s # ü 😀 \t\``;
-const admin = `${worst}\n`;
-let keystone: Keystone;
+const hostilePassword = `'; -- "\\' \\" $x %(y)s # ü 😀 \t\``;
+const adminPassword = `${hostilePassword}\n`;
+let keystone: FakeKeystoneServer;
 let folder: string;
 
 beforeEach(async () => {
-  keystone = await new Keystone().start();
+  keystone = await new FakeKeystoneServer().start();
   folder = mkdtempSync(join(tmpdir(), 'values-'));
 });
 afterEach(async () => {
@@ -25,41 +25,42 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-const place = (text: string): string =>
+const rewriteForHost = (text: string): string =>
   text
     .replaceAll('/var/lib/kolla/venv/bin/python3', python)
     .replaceAll('/var/lib/kolla/venv/bin', folder)
     .replaceAll(/\/etc\/(catalog|keystone)/g, folder)
     .replaceAll(/\b(mariadb|keystone)-api\.ns\.svc:5000/g, keystone.address);
 
-async function job(given: Given, id: string) {
-  const { command, env, files } = await programOf(given, id, place);
+async function runJob(fixture: ResourceFixture, id: string) {
+  const { command, env, files } = await renderJobContainer(fixture, id, rewriteForHost);
   for (const [path, content] of files()) writeFileSync(path, content);
-  return run(command, '', env);
+  return runSubprocess(command, '', env);
 }
 
 describe('the entry of a service', () => {
-  const given = (password = 'pw', ofAdmin = admin): Given => ({
+  const buildFixture = (password = 'pw', adminSecretValue = adminPassword): ResourceFixture => ({
     kind: placement,
     name: 'placement',
     secrets: {
       'placement-db-password': { password: 'x' },
       'placement-service-password': { password, 'cache-key': 'x' },
-      'mariadb-admin-password': { password: ofAdmin },
+      'mariadb-admin-password': { password: adminSecretValue },
     },
   });
-  const made = (password?: string) => job(given(password), 'endpoint-create');
+  const runEndpointCreate = (password?: string) => runJob(buildFixture(password), 'endpoint-create');
   const url = 'http://placement-api.ns.svc:8778';
 
   beforeEach(() => {
-    keystone.bootstrap(admin, `http://${keystone.address}/v3`, 'RegionOne');
+    keystone.bootstrap(adminPassword, `http://${keystone.address}/v3`, 'RegionOne');
     keystone.projects.push({ id: 'service', name: 'service', domain_id: 'default' });
   });
 
   // detects-mutation: catalog-entries-duplicated
   // detects-mutation: service-user-without-role
   it('is one user with its role, one service, and one endpoint for each interface, however often it is made', async () => {
-    for (const _ of ['first', 'again', 'and again']) expect(await made(worst)).toMatchObject({ code: 0, stderr: '' });
+    for (const _ of ['first', 'again', 'and again'])
+      expect(await runEndpointCreate(hostilePassword)).toMatchObject({ code: 0, stderr: '' });
     expect(keystone.users.map(({ name }) => name)).toEqual(['admin', 'placement']);
     expect([...keystone.grants]).toEqual(['admin/admin/admin', 'service/placement/service']);
     expect(keystone.services.map(({ type }) => type)).toEqual(['identity', 'placement']);
@@ -72,9 +73,9 @@ describe('the entry of a service', () => {
   });
 
   it('keeps a role that an administrator granted', async () => {
-    expect(await made()).toMatchObject({ code: 0 });
+    expect(await runEndpointCreate()).toMatchObject({ code: 0 });
     keystone.grants.add('service/placement/member');
-    for (const _ of ['first', 'again']) expect(await made()).toMatchObject({ code: 0, stderr: '' });
+    for (const _ of ['first', 'again']) expect(await runEndpointCreate()).toMatchObject({ code: 0, stderr: '' });
     expect([...keystone.grants].filter((grant) => grant.startsWith('service/'))).toEqual([
       'service/placement/service',
       'service/placement/member',
@@ -82,23 +83,23 @@ describe('the entry of a service', () => {
   });
 
   it('lets the service log in as itself, with the new password after a rotation and with that only', async () => {
-    for (const password of ['old', worst]) {
-      expect(await made(password)).toMatchObject({ code: 0 });
+    for (const password of ['old', hostilePassword]) {
+      expect(await runEndpointCreate(password)).toMatchObject({ code: 0 });
       expect(keystone.users.find(({ name }) => name === 'placement')?.['password']).toBe(password);
     }
   });
 
   it('is put right where somebody changed it, and freed of what is there twice', async () => {
-    await made();
-    const mine = keystone.services.find(({ type }) => type === 'placement')!;
-    mine['enabled'] = false;
-    const [first, ...others] = keystone.endpoints.filter((endpoint) => endpoint['service_id'] === mine.id);
+    await runEndpointCreate();
+    const placementService = keystone.services.find(({ type }) => type === 'placement')!;
+    placementService['enabled'] = false;
+    const [first, ...others] = keystone.endpoints.filter((endpoint) => endpoint['service_id'] === placementService.id);
     keystone.endpoints.push({ ...first, id: 'double' }, { ...first, id: 'elsewhere', region_id: 'RegionTwo' });
     others.forEach((endpoint) => (endpoint['url'] = 'http://old'));
-    expect(await made()).toMatchObject({ code: 0 });
-    expect(mine['enabled']).toBe(true);
-    const now = keystone.endpoints.filter((endpoint) => endpoint['service_id'] === mine.id);
-    expect(now.map((endpoint) => [endpoint['interface'], endpoint['region_id'], endpoint['url']])).toEqual([
+    expect(await runEndpointCreate()).toMatchObject({ code: 0 });
+    expect(placementService['enabled']).toBe(true);
+    const endpoints = keystone.endpoints.filter((endpoint) => endpoint['service_id'] === placementService.id);
+    expect(endpoints.map((endpoint) => [endpoint['interface'], endpoint['region_id'], endpoint['url']])).toEqual([
       ['internal', 'RegionOne', url],
       ['public', 'RegionOne', url],
       ['internal', 'RegionTwo', url],
@@ -107,35 +108,42 @@ describe('the entry of a service', () => {
 
   // detects-mutation: catalog-errors-ignored
   it.each([
-    { what: 'the password of admin is another', ofAdmin: 'x', harm: () => {}, data: ['requires authentication'] },
+    {
+      what: 'the password of admin is another',
+      adminSecretValue: 'x',
+      injectFault: () => {},
+      data: ['requires authentication'],
+    },
     {
       what: 'the project of services is missing',
-      harm: () => keystone.projects.pop(),
+      injectFault: () => keystone.projects.pop(),
       data: ['project', 'service'],
     },
-    { what: 'a role is missing', harm: () => keystone.roles.splice(0), data: ['role', 'service'] },
+    { what: 'a role is missing', injectFault: () => keystone.roles.splice(0), data: ['role', 'service'] },
     {
       what: 'another resource has the entry',
-      harm: () => keystone.services.push({ id: 's', type: 'placement', description: 'openstack-operator: A ns/other' }),
+      injectFault: () =>
+        keystone.services.push({ id: 's', type: 'placement', description: 'openstack-operator: A ns/other' }),
       data: ['placement', 'A ns/other'],
     },
     {
       what: 'there are two of the service',
-      harm: () => ['1', '2'].map((id) => keystone.services.push({ id, type: 'placement' })),
+      injectFault: () => ['1', '2'].map((id) => keystone.services.push({ id, type: 'placement' })),
       data: ['type=placement', '2'],
     },
-  ])('ends with an error where $what', async ({ ofAdmin, harm, data }) => {
-    harm();
-    const { code, stderr } = await job(given('pw', ofAdmin), 'endpoint-create');
+  ])('ends with an error where $what', async ({ adminSecretValue, injectFault, data }) => {
+    injectFault();
+    const { code, stderr } = await runJob(buildFixture('pw', adminSecretValue), 'endpoint-create');
     expect(code, stderr).toBe(1);
     for (const part of data) expect(stderr).toContain(part);
-    if (ofAdmin === undefined) expect(stderr).not.toContain('Traceback');
+    if (adminSecretValue === undefined) expect(stderr).not.toContain('Traceback');
     expect(keystone.endpoints).toHaveLength(2);
   });
 
   it('goes with its user when it is removed, and nothing else does', async () => {
-    await made();
-    for (const _ of ['first', 'again']) expect(await job(given(), 'endpoint-remove')).toMatchObject({ code: 0 });
+    await runEndpointCreate();
+    for (const _ of ['first', 'again'])
+      expect(await runJob(buildFixture(), 'endpoint-remove')).toMatchObject({ code: 0 });
     expect(keystone.users.map(({ name }) => name)).toEqual(['admin']);
     expect(keystone.services.map(({ type }) => type)).toEqual(['identity']);
     expect(keystone.endpoints).toHaveLength(2);
@@ -144,20 +152,20 @@ describe('the entry of a service', () => {
 
 describe('the second service of one type', () => {
   it('takes nothing away of the first when it is removed', async () => {
-    const given: Given = {
+    const fixture: ResourceFixture = {
       kind: placement,
       name: 'other',
       secrets: {
         'other-db-password': { password: 'x' },
         'other-service-password': { password: 'x', 'cache-key': 'x' },
-        'mariadb-admin-password': { password: admin },
+        'mariadb-admin-password': { password: adminPassword },
       },
     };
-    keystone.bootstrap(admin, `http://${keystone.address}/v3`, 'RegionOne');
+    keystone.bootstrap(adminPassword, `http://${keystone.address}/v3`, 'RegionOne');
     keystone.users.push({ id: 'u', name: 'placement', domain_id: 'default' });
     keystone.services.push({ id: 's', type: 'placement', description: 'openstack-operator: Placement ns/placement' });
     const before = structuredClone([keystone.users, keystone.services, keystone.endpoints]);
-    expect(await job(given, 'endpoint-remove')).toMatchObject({
+    expect(await runJob(fixture, 'endpoint-remove')).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('Placement ns/placement'),
     });
@@ -166,10 +174,10 @@ describe('the second service of one type', () => {
 });
 
 describe('the bootstrap of Keystone', () => {
-  const given: Given = {
+  const fixture: ResourceFixture = {
     kind: keystoneKind,
     name: 'keystone',
-    secrets: { 'keystone-db-password': { password: 'x' }, 'keystone-admin-password': { password: admin } },
+    secrets: { 'keystone-db-password': { password: 'x' }, 'keystone-admin-password': { password: adminPassword } },
   };
   const url = () => `http://${keystone.address}/v3`;
 
@@ -190,15 +198,16 @@ urllib.request.urlopen(urllib.request.Request("http://${keystone.address}/bootst
 
   // detects-mutation: service-project-not-created
   it('leaves the project in which the users of the services are, and one identity service, however often it runs', async () => {
-    for (const _ of ['first', 'again']) expect(await job(given, 'bootstrap')).toMatchObject({ code: 0, stderr: '' });
+    for (const _ of ['first', 'again'])
+      expect(await runJob(fixture, 'bootstrap')).toMatchObject({ code: 0, stderr: '' });
     expect(keystone.projects.map(({ name }) => name)).toEqual(['admin', 'service']);
     expect(keystone.services.map(({ type }) => type)).toEqual(['identity']);
-    expect(keystone.users[0]?.['password']).toBe(admin);
+    expect(keystone.users[0]?.['password']).toBe(adminPassword);
   });
 
   it('moves the endpoints to another URL, which keystone-manage leaves as they are', async () => {
-    keystone.bootstrap(admin, 'http://old/v3', 'RegionOne');
-    expect(await job(given, 'bootstrap')).toMatchObject({ code: 0 });
+    keystone.bootstrap(adminPassword, 'http://old/v3', 'RegionOne');
+    expect(await runJob(fixture, 'bootstrap')).toMatchObject({ code: 0 });
     expect(keystone.endpoints.map((endpoint) => endpoint['url'])).toEqual([url(), url()]);
   });
 });

@@ -2,13 +2,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { fileOf } from '../../src/cli/commands/clouds-yaml.ts';
-import { admin } from '../../src/cli/commands/verify/admin-pod.ts';
-import { releases } from '../../src/machines/parts/data/releases.ts';
-import { hostile, randomValues } from './hostile.ts';
-import { Keystone } from './keystone.ts';
-import { pythonOf } from './listed.ts';
-import { run } from './program.ts';
+import { renderCloudsYaml } from '../../src/cli/commands/clouds-yaml.ts';
+import { adminUserIdentity } from '../../src/cli/commands/verify/admin-pod.ts';
+import { supportedReleases } from '../../src/machines/parts/data/releases.ts';
+import { hostileValues, randomUnicodeValues } from './hostile.ts';
+import { FakeKeystoneServer } from './keystone.ts';
+import { pythonPathForRelease } from './listed.ts';
+import { runSubprocess } from './program.ts';
 
 /** The password of each cloud, as a client finds it, and a token of the last one. */
 const program = `import json, sys
@@ -23,23 +23,33 @@ json.dump([passwords, Connection(config=clouds[-1]).authorize()], sys.stdout)
 const folder = mkdtempSync(join(tmpdir(), 'clouds-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-it.each(Object.keys(releases))(
+it.each(Object.keys(supportedReleases))(
   'the client of %s finds in a clouds.yaml any password, in a cloud of any name, and logs in',
   async (release) => {
-    const values = [...hostile.map(({ value }) => value), ...randomValues, `'; -- "\\' \\" $x %(y)s {0} # ü 😀 \t\``];
+    const values = [
+      ...hostileValues.map(({ value }) => value),
+      ...randomUnicodeValues,
+      `'; -- "\\' \\" $x %(y)s {0} # ü 😀 \t\``,
+    ];
     // The operator takes no empty one.
     const passwords = values.filter((value) => value !== '' && value.isWellFormed());
     const names = ['cloud', 'no', 'null', '12', '1.5', '1e3', '0x1f', '0o7', '2001-12-14'];
-    const keystone = await new Keystone().start();
+    const keystone = await new FakeKeystoneServer().start();
     keystone.bootstrap(passwords.at(-1) ?? '', 'http://keystone/v3', 'RegionOne');
     const auth_url = `http://${keystone.address}/v3`;
     const files = passwords.map((password, index) => {
       const [name = ''] = names.slice(index % names.length);
       const path = join(folder, `${index}.yaml`);
-      writeFileSync(path, fileOf(name, { auth: { auth_url, ...admin, password }, identity_api_version: 3 }));
+      writeFileSync(
+        path,
+        renderCloudsYaml(name, { auth: { auth_url, ...adminUserIdentity, password }, identity_api_version: 3 }),
+      );
       return [name, path];
     });
-    const { stdout, stderr } = await run([pythonOf(release), '-c', program], JSON.stringify(files));
+    const { stdout, stderr } = await runSubprocess(
+      [pythonPathForRelease(release), '-c', program],
+      JSON.stringify(files),
+    );
     await keystone.stop();
     expect(stdout, stderr).not.toBe('');
     expect(JSON.parse(stdout)).toEqual([passwords, 'admin']);

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { collectingSeldom } from '../../src/machines/parts/pods/program.ts';
-import { run } from './program.ts';
+import { withRelaxedPythonGc } from '../../src/machines/parts/pods/program.ts';
+import { runSubprocess } from './program.ts';
 
 const python = process.env['TEST_PYTHON'] ?? '';
 
@@ -21,8 +21,8 @@ print(__name__, *sys.argv, gc.get_threshold()[0], len(gc.get_objects()) < 100_00
 sys.exit(3)
 `,
   );
-  const [, ...args] = collectingSeldom([manage, 'db', 'sync']);
-  expect(await run([python, ...args], '')).toEqual({
+  const [, ...args] = withRelaxedPythonGc([manage, 'db', 'sync']);
+  expect(await runSubprocess([python, ...args], '')).toEqual({
     code: 3,
     stdout: `__main__ ${manage} db sync 50000 True`,
     stderr: '',

@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { forgetScript } from '../../src/machines/parts/nodes/nova-hosts.ts';
-import { Keystone } from './keystone.ts';
-import { run } from './program.ts';
+import { deregisterComputeHostsScript } from '../../src/machines/parts/nodes/nova-hosts.ts';
+import { FakeKeystoneServer } from './keystone.ts';
+import { runSubprocess } from './program.ts';
 
 interface Service {
   readonly id: string;
@@ -19,33 +19,33 @@ interface Service {
 /** The list of services as Nova's API has it, in memory. */
 let services: Service[];
 let nova: Server;
-let keystone: Keystone;
+let keystone: FakeKeystoneServer;
 let folder: string;
 
 beforeEach(async () => {
   services = [];
   nova = createServer((request, response) => {
-    const answer = (code: number, body?: object): void => {
+    const respond = (code: number, body?: object): void => {
       response.writeHead(code, { 'Content-Type': 'application/json', Connection: 'close' });
       response.end(body === undefined ? undefined : JSON.stringify(body));
     };
-    if (request.headers['x-auth-token'] !== 'nova') return answer(401);
-    if (request.headers['openstack-api-version'] !== 'compute 2.69') return answer(406);
+    if (request.headers['x-auth-token'] !== 'nova') return respond(401);
+    if (request.headers['openstack-api-version'] !== 'compute 2.69') return respond(406);
     if (request.method === 'GET') {
-      const shown = services.map(({ id, host, states }) => {
+      const listed = services.map(({ id, host, states }) => {
         const state = states.length > 1 ? states.shift() : states[0];
         return { binary: 'nova-compute', host, ...(state === 'unknown' ? { status: 'UNKNOWN' } : { id, state }) };
       });
-      return answer(200, { services: shown });
+      return respond(200, { services: listed });
     }
     const found = services.find(({ id }) => request.url === `/v2.1/os-services/${id}`);
-    if (found === undefined) return answer(404);
-    if (found.hasServers === true) return answer(409, { conflictingRequest: { code: 409, message: 'has instances' } });
+    if (found === undefined) return respond(404);
+    if (found.hasServers === true) return respond(409, { conflictingRequest: { code: 409, message: 'has instances' } });
     services = services.filter((each) => each !== found);
-    return answer(204);
+    return respond(204);
   });
   await new Promise<void>((resolve) => nova.listen(0, '127.0.0.1', resolve));
-  keystone = await new Keystone().start();
+  keystone = await new FakeKeystoneServer().start();
   keystone.users.push({ id: 'nova', name: 'nova', domain_id: 'default', password: 'pw' });
   keystone.grants.add('service/nova/admin');
   folder = mkdtempSync(join(tmpdir(), 'values-'));
@@ -62,22 +62,22 @@ time.sleep = slept.append
 time.monotonic = lambda: sum(slept)
 `;
 
-async function forget(...hosts: string[]) {
-  const script = forgetScript
+async function runDeregisterJob(...hosts: string[]) {
+  const script = deregisterComputeHostsScript
     .replaceAll('/etc/nova/service-password', join(folder, 'password'))
     .replaceAll('/dev/termination-log', join(folder, 'said'));
   writeFileSync(join(folder, 'password'), 'pw');
   writeFileSync(join(folder, 'said'), '');
   const { port } = nova.address() as AddressInfo;
-  const ended = await run([process.env['TEST_PYTHON'] ?? '', '-c', virtualTime + script], '', {
+  const result = await runSubprocess([process.env['TEST_PYTHON'] ?? '', '-c', virtualTime + script], '', {
     AUTH_URL: `http://${keystone.address}/v3`,
     NOVA_URL: `http://127.0.0.1:${port}/v2.1`,
     HOSTS: hosts.join(' '),
   });
-  return { ...ended, said: readFileSync(join(folder, 'said'), 'utf8') };
+  return { ...result, said: readFileSync(join(folder, 'said'), 'utf8') };
 }
 
-const left = (): string[] => services.map(({ host }) => host);
+const remainingHosts = (): string[] => services.map(({ host }) => host);
 
 describe('the Job that has Nova forget computes', () => {
   it('takes those away that it is told, once they no longer report, and no other', async () => {
@@ -85,8 +85,8 @@ describe('the Job that has Nova forget computes', () => {
       { id: '1', host: 'one', states: ['down'] },
       { id: '2', host: 'two', states: ['up', 'up', 'down'] },
     ];
-    expect(await forget('two', 'never-there')).toMatchObject({ code: 0, stderr: '', said: 'none' });
-    expect(left()).toEqual(['one']);
+    expect(await runDeregisterJob('two', 'never-there')).toMatchObject({ code: 0, stderr: '', said: 'none' });
+    expect(remainingHosts()).toEqual(['one']);
   });
 
   it('leaves one with servers and one that reports on, and says so', async () => {
@@ -95,17 +95,17 @@ describe('the Job that has Nova forget computes', () => {
       { id: '2', host: 'two.example', states: ['up'] },
       { id: '3', host: 'three', states: ['down'] },
     ];
-    expect(await forget('one', 'two.example', 'three')).toMatchObject({
+    expect(await runDeregisterJob('one', 'two.example', 'three')).toMatchObject({
       code: 0,
       stderr: '',
       said: 'one=servers,two.example=up',
     });
-    expect(left()).toEqual(['one', 'two.example']);
+    expect(remainingHosts()).toEqual(['one', 'two.example']);
   });
 
   it('fails where Nova cannot say how one is', async () => {
     services = [{ id: '1', host: 'compute-1', states: ['unknown'] }];
-    const { code, stderr } = await forget('compute-1');
+    const { code, stderr } = await runDeregisterJob('compute-1');
     expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining('compute-1') });
   });
 });

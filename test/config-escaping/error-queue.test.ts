@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { clearingScript } from '../../src/machines/parts/tls/error-queue.ts';
-import { run } from './program.ts';
+import { opensslErrorWorkaroundScript } from '../../src/machines/parts/tls/error-queue.ts';
+import { runSubprocess } from './program.ts';
 
 /** A file that is not there leaves an error in the queue; a socket that was never connected is not to meet it. */
 const program = `
@@ -18,9 +18,9 @@ for call in (unused.read, lambda: unused.write(b"")):
 `;
 
 it.each([
-  { before: clearingScript, queue: 'empty' },
-  { before: '', queue: 'left' },
-])('the error queue of OpenSSL as a socket of eventlet is used: $queue', async ({ before, queue }) => {
-  const { stdout, stderr } = await run([process.env['TEST_PYTHON'] ?? '', '-'], before + program);
+  { prelude: opensslErrorWorkaroundScript, queue: 'empty' },
+  { prelude: '', queue: 'left' },
+])('the error queue of OpenSSL as a socket of eventlet is used: $queue', async ({ prelude, queue }) => {
+  const { stdout, stderr } = await runSubprocess([process.env['TEST_PYTHON'] ?? '', '-'], prelude + program);
   expect(stdout, stderr).toBe(`${queue}\n${queue}\n`);
 });

@@ -1,82 +1,91 @@
 import { beforeAll, expect, it } from 'vitest';
-import { releases } from '../../src/machines/parts/data/releases.ts';
-import { manifold, namesIn } from '../../src/machines/parts/openstack/refused-options.ts';
-import { configFiles, listOf, shared, type Option } from '../support/options.ts';
-import { type Listed, optionsOf, type Place } from './listed.ts';
+import { supportedReleases } from '../../src/machines/parts/data/releases.ts';
+import { multiValuedOptions, optionNamesForFile } from '../../src/machines/parts/openstack/refused-options.ts';
+import { kindByConfigFile, formatOptionVerdicts, sharedOptionsFile, type ServiceOption } from '../support/options.ts';
+import { type PackageOptionList, listPackageOptions, type OsloOptionName } from './listed.ts';
 
 const packageOf = (kind: string): string => (kind === 'Placement' ? 'openstack-placement' : kind.toLowerCase());
-const listed = new Map<string, Listed>();
+const optionsByFile = new Map<string, PackageOptionList>();
 
 beforeAll(async () => {
-  for (const release of Object.keys(releases))
-    for (const [file, kind] of Object.entries(configFiles))
-      listed.set(file, together(listed.get(file) ?? [], await optionsOf(release, packageOf(kind))));
+  for (const release of Object.keys(supportedReleases))
+    for (const [file, kind] of Object.entries(kindByConfigFile))
+      optionsByFile.set(
+        file,
+        mergeOptions(optionsByFile.get(file) ?? [], await listPackageOptions(release, packageOf(kind))),
+      );
 }, 1_200_000);
 
 it('the list of options is that of the packages, and of what becomes of each in extraConfig', async () => {
-  const places = [...listed.values()].map((all) => new Set(all.map(placeOf)));
-  const options = [...listed].flatMap(([file, all], index) =>
-    all.flatMap((option): Option[] => {
+  const namesPerFile = [...optionsByFile.values()].map((fileOptions) => new Set(fileOptions.map(qualifiedName)));
+  const options = [...optionsByFile].flatMap(([file, fileOptions], index) =>
+    fileOptions.flatMap((option): ServiceOption[] => {
       const [section, key] = option;
-      if (!places.every((of) => of.has(placeOf(option)))) return [[file, section, key]];
-      return index === 0 ? [[shared, section, key]] : [];
+      if (!namesPerFile.every((names) => names.has(qualifiedName(option)))) return [[file, section, key]];
+      return index === 0 ? [[sharedOptionsFile, section, key]] : [];
     }),
   );
   expect(options.length).toBeGreaterThan(2000);
   // After adding a release, run `TEST_TIER=nightly npm run test:integration -- options -u`. Review the allowed options.
-  await expect(listOf(options)).toMatchFileSnapshot('options.txt');
+  await expect(formatOptionVerdicts(options)).toMatchFileSnapshot('options.txt');
 });
 
 it('nothing that a service itself calls secret is admitted', () => {
-  const secrets = [...listed].flatMap(([file, all]) =>
-    all.flatMap(([section, key, isSecret]): Option[] => (isSecret ? [[file, section, key]] : [])),
+  const secrets = [...optionsByFile].flatMap(([file, fileOptions]) =>
+    fileOptions.flatMap(([section, key, isSecret]): ServiceOption[] => (isSecret ? [[file, section, key]] : [])),
   );
   expect(secrets.length).toBeGreaterThan(60);
-  expect(listOf(secrets).match(/.* admitted: .*/g)).toBeNull();
+  expect(formatOptionVerdicts(secrets).match(/.* admitted: .*/g)).toBeNull();
 });
 
 it('no default of what is refused is made of what is admitted, which would decide it after all', () => {
-  const found = [...listed].flatMap(([file, all]) => {
-    const known = new Set(all.map(placeOf));
-    const refused = all.filter(([section, key, , , madeOf]) => madeOf.length > 0 && !isAdmitted(file, section, key));
-    return refused.flatMap(([section, key, , , madeOf]) =>
-      madeOf
-        .filter((of) => known.has(of.join('/')) && isAdmitted(file, ...of))
-        .map((of) => `${file}: ${section}/${key} by ${of.join('/')}`),
+  const violations = [...optionsByFile].flatMap(([file, fileOptions]) => {
+    const known = new Set(fileOptions.map(qualifiedName));
+    const rejected = fileOptions.filter(
+      ([section, key, , , defaultReferences]) => defaultReferences.length > 0 && !isAccepted(file, section, key),
+    );
+    return rejected.flatMap(([section, key, , , defaultReferences]) =>
+      defaultReferences
+        .filter((reference) => known.has(reference.join('/')) && isAccepted(file, ...reference))
+        .map((reference) => `${file}: ${section}/${key} by ${reference.join('/')}`),
     );
   });
-  expect(found).toEqual([]);
+  expect(violations).toEqual([]);
 });
 
 it('extraConfig takes several values for those options that the services read so', () => {
-  for (const [file, all] of listed) {
-    const names = namesIn(file, manifold);
-    const admitted = all.filter(([section, key, , isManifold]) => isManifold && isAdmitted(file, section, key));
-    const found = new Set(admitted.map(([section, key]) => (names.includes(key) ? key : `${section}/${key}`)));
-    expect([...found].toSorted(), file).toEqual(names.toSorted());
+  for (const [file, fileOptions] of optionsByFile) {
+    const names = optionNamesForFile(file, multiValuedOptions);
+    const accepted = fileOptions.filter(
+      ([section, key, , isMultiValued]) => isMultiValued && isAccepted(file, section, key),
+    );
+    const actual = new Set(accepted.map(([section, key]) => (names.includes(key) ? key : `${section}/${key}`)));
+    expect([...actual].toSorted(), file).toEqual(names.toSorted());
   }
 });
 
-const placeOf = ([section, key]: Listed[number]): string => `${section}/${key}`;
+const qualifiedName = ([section, key]: PackageOptionList[number]): string => `${section}/${key}`;
 
 /** Each option once, with all that any release says of it. */
-function together(some: Listed, more: Listed): Listed {
-  const all = new Map(some.map((option) => [option.slice(0, 2).join('/'), option]));
-  for (const option of more) {
-    const [section, key, isSecret, isManifold, madeOf] = option;
-    const known = all.get(`${section}/${key}`);
-    const besides = madeOf.filter((of) => known?.[4].some((other) => other.join('/') === of.join('/')) !== true);
-    all.set(`${section}/${key}`, [
+function mergeOptions(existing: PackageOptionList, additional: PackageOptionList): PackageOptionList {
+  const merged = new Map(existing.map((option) => [option.slice(0, 2).join('/'), option]));
+  for (const option of additional) {
+    const [section, key, isSecret, isMultiValued, defaultReferences] = option;
+    const known = merged.get(`${section}/${key}`);
+    const newReferences = defaultReferences.filter(
+      (reference) => known?.[4].some((other) => other.join('/') === reference.join('/')) !== true,
+    );
+    merged.set(`${section}/${key}`, [
       section,
       key,
       isSecret || known?.[2] === true,
-      isManifold || known?.[3] === true,
-      [...(known?.[4] ?? []), ...besides],
+      isMultiValued || known?.[3] === true,
+      [...(known?.[4] ?? []), ...newReferences],
     ]);
   }
-  return [...all.values()];
+  return [...merged.values()];
 }
 
-function isAdmitted(file: string, ...[section, key]: Place): boolean {
-  return listOf([[file, section, key]]).includes(' admitted: ');
+function isAccepted(file: string, ...[section, key]: OsloOptionName): boolean {
+  return formatOptionVerdicts([[file, section, key]]).includes(' admitted: ');
 }

@@ -1,14 +1,18 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 
-interface Result {
+interface ProcessResult {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
 }
 
 /** A program as in a container that says nothing of its locale. */
-export async function run(command: readonly string[], input = '', env: Record<string, string> = {}): Promise<Result> {
+export async function runSubprocess(
+  command: readonly string[],
+  input = '',
+  env: Record<string, string> = {},
+): Promise<ProcessResult> {
   const [program = '', ...args] = command;
   const child = spawn(program, args, { env: { PATH: process.env['PATH'], LC_ALL: 'C', ...env } });
   const collected = { stdout: '', stderr: '' };
@@ -24,15 +28,15 @@ export async function run(command: readonly string[], input = '', env: Record<st
 }
 
 /** Asks reader.py many questions of one sort at once; each is a list of arguments. */
-export async function ask<Answer>(
-  what: string,
-  questions: readonly unknown[][],
+export async function parseWithPython<Parsed>(
+  parser: string,
+  argumentLists: readonly unknown[][],
   env: Record<string, string> = {},
-): Promise<Answer[]> {
+): Promise<Parsed[]> {
   const python = process.env['TEST_PYTHON'];
   if (python === undefined) throw new Error('TEST_PYTHON is not set. Run this test with `npm run test:integration`.');
   const reader = join(import.meta.dirname, 'reader.py');
-  const { code, stdout, stderr } = await run([python, reader, what], JSON.stringify(questions), env);
-  if (code !== 0) throw new Error(`reader.py ${what} ended with ${code}: ${stderr}`);
-  return JSON.parse(stdout) as Answer[];
+  const { code, stdout, stderr } = await runSubprocess([python, reader, parser], JSON.stringify(argumentLists), env);
+  if (code !== 0) throw new Error(`reader.py ${parser} ended with ${code}: ${stderr}`);
+  return JSON.parse(stdout) as Parsed[];
 }

@@ -4,17 +4,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { glance } from '../../src/machines/glance.ts';
-import { run } from './program.ts';
-import { Server } from './server.ts';
-import { filesOf } from './written.ts';
+import { runSubprocess } from './program.ts';
+import { MariaDBTestServer } from './server.ts';
+import { renderConfigFiles } from './written.ts';
 
 /** Calls the WSGI application once and prints the HTTP status code. */
 const probe = 'import ready; ready.application({}, lambda status, headers: print(status.split()[0]))';
 
-let server: Server;
+let server: MariaDBTestServer;
 let folder: string;
 beforeAll(async () => {
-  server = await Server.start('pw');
+  server = await MariaDBTestServer.start('pw');
   await server.query(`CREATE DATABASE glance; GRANT ALL ON glance.* TO glance@'%' IDENTIFIED BY 'pw'`);
   folder = mkdtempSync(join(tmpdir(), 'values-'));
 });
@@ -29,13 +29,15 @@ async function readinessStatus(port?: number): Promise<number> {
     'glance-db-password': { password: 'pw' },
     'glance-service-password': { password: 'x', 'cache-key': 'x' },
   };
-  const files = await filesOf({ kind: glance, name: 'glance', secrets }, (text) => {
-    const placed = text.replaceAll('/etc/glance', folder);
-    return port === undefined ? server.place(placed) : placed.replaceAll('mariadb.ns.svc:3306', `127.0.0.1:${port}`);
+  const files = await renderConfigFiles({ kind: glance, name: 'glance', secrets }, (text) => {
+    const rewritten = text.replaceAll('/etc/glance', folder);
+    return port === undefined
+      ? server.rewriteForHost(rewritten)
+      : rewritten.replaceAll('mariadb.ns.svc:3306', `127.0.0.1:${port}`);
   });
   for (const file of ['glance-api.conf', 'ready.py']) writeFileSync(join(folder, file), files[file] ?? '');
   const command = [process.env['TEST_PYTHON'] ?? '', '-c', probe];
-  const { code, stdout, stderr } = await run(command, '', { PYTHONPATH: folder });
+  const { code, stdout, stderr } = await runSubprocess(command, '', { PYTHONPATH: folder });
   if (code !== 0) throw new Error(stderr);
   return Number(stdout);
 }
@@ -46,9 +48,9 @@ describe('the readiness endpoint', () => {
   });
 
   it('returns 503 if the database accepts connections but does not respond', async () => {
-    const silent = createServer(() => {});
-    await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
-    expect(await readinessStatus((silent.address() as AddressInfo).port)).toBe(503);
-    silent.close();
+    const unresponsiveServer = createServer(() => {});
+    await new Promise<void>((resolve) => unresponsiveServer.listen(0, '127.0.0.1', resolve));
+    expect(await readinessStatus((unresponsiveServer.address() as AddressInfo).port)).toBe(503);
+    unresponsiveServer.close();
   });
 });

@@ -1,14 +1,14 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { releases } from '../../src/machines/parts/data/releases.ts';
-import { applicationsOf, rendered, type Rendered } from '../support/rendered.ts';
-import { type Listed, optionsOf, type Place, pythonOf } from './listed.ts';
-import { run } from './program.ts';
+import { supportedReleases } from '../../src/machines/parts/data/releases.ts';
+import { listWsgiApplications, renderSamples, type RenderedSamples } from '../support/rendered.ts';
+import { type PackageOptionList, listPackageOptions, type OsloOptionName, pythonPathForRelease } from './listed.ts';
+import { runSubprocess } from './program.ts';
 
 /** Kolla installs these besides the services. */
-const others = new Set(['python3', 'uwsgi']);
+const kollaPrograms = new Set(['python3', 'uwsgi']);
 
 /** The package that reads each file. */
-const readers: Readonly<Record<string, string>> = {
+const packageByConfigFile: Readonly<Record<string, string>> = {
   'keystone.conf': 'keystone',
   'glance-api.conf': 'glance',
   'placement.conf': 'openstack-placement',
@@ -19,7 +19,7 @@ const readers: Readonly<Record<string, string>> = {
 };
 
 /** What the services read below /etc, and has to be in their images. */
-const etc = [
+const requiredEtcFiles = [
   'nova/api-paste.ini',
   'neutron/api-paste.ini',
   'glance/glance-api-paste.ini',
@@ -28,7 +28,7 @@ const etc = [
 ];
 
 /** What no list of a package has, though it is read: why. */
-const unlisted: readonly (readonly [place: string, why: string])[] = [
+const unlistedOptions: readonly (readonly [option: string, why: string])[] = [
   ['service_user/region_name', 'an option of keystoneauth1, of whoever is asked'],
   ['manila/endpoint_override', 'an option of keystoneauth1, of whoever is asked'],
   ['os_glance_staging_store/filesystem_store_datadir', 'a section that Glance makes for itself'],
@@ -36,66 +36,69 @@ const unlisted: readonly (readonly [place: string, why: string])[] = [
 ];
 
 /** Releases by the names that Nova calls them. */
-const named: Readonly<Record<string, string>> = { Caracal: '2024.1', Epoxy: '2025.1', Gazpacho: '2026.1' };
+const versionByCodename: Readonly<Record<string, string>> = { Caracal: '2024.1', Epoxy: '2025.1', Gazpacho: '2026.1' };
 
-interface Found {
+interface ReleaseReport {
   readonly missing: readonly string[];
   /** Package → the places that are set in files of ours. */
-  readonly written: readonly (readonly [string, readonly Place[]])[];
+  readonly written: readonly (readonly [string, readonly OsloOptionName[]])[];
   readonly python: string;
   readonly oldest: string;
 }
 
-let all: Rendered;
-beforeAll(async () => void (all = await rendered()));
+let renderedObjects: RenderedSamples;
+beforeAll(async () => void (renderedObjects = await renderSamples()));
 
-describe.each(Object.entries(releases))('OpenStack %s', (name, release) => {
-  let found: Found;
+describe.each(Object.entries(supportedReleases))('OpenStack %s', (name, release) => {
+  let report: ReleaseReport;
   beforeAll(async () => {
-    const program = [pythonOf(name), new URL('releases.py', import.meta.url).pathname];
-    const { code, stdout, stderr } = await run(program, JSON.stringify(asked()));
+    const command = [pythonPathForRelease(name), new URL('releases.py', import.meta.url).pathname];
+    const { code, stdout, stderr } = await runSubprocess(command, JSON.stringify(buildQuery()));
     if (code !== 0) throw new Error(stderr);
-    found = JSON.parse(stdout) as Found;
+    report = JSON.parse(stdout) as ReleaseReport;
   });
 
   it('has every program, application and file that the Pods of all kinds start with', () => {
-    expect(found.missing).toEqual([]);
+    expect(report.missing).toEqual([]);
   });
 
   it('knows every option that is written, but for those that it lists nowhere', async () => {
     const known = new Map<string, Set<string>>();
-    for (const service of new Set(Object.values(readers))) known.set(service, placesIn(await optionsOf(name, service)));
-    const unknown = found.written.flatMap(([service, places]) =>
-      places.map((place) => place.join('/')).filter((place) => known.get(service)?.has(place) !== true),
+    for (const service of new Set(Object.values(packageByConfigFile)))
+      known.set(service, qualifiedNames(await listPackageOptions(name, service)));
+    const unknown = report.written.flatMap(([service, options]) =>
+      options.map((option) => option.join('/')).filter((option) => known.get(service)?.has(option) !== true),
     );
-    expect([...new Set(unknown)].toSorted()).toEqual(unlisted.map(([place]) => place).toSorted());
+    expect([...new Set(unknown)].toSorted()).toEqual(unlistedOptions.map(([option]) => option).toSorted());
   });
 
   it('is as the table says', () => {
-    expect(found.python).toBe(release.python);
-    expect(named[found.oldest]).toBe(release.oldestComputes);
+    expect(report.python).toBe(release.minPythonVersion);
+    expect(versionByCodename[report.oldest]).toBe(release.oldestComputeRelease);
   });
 });
 
-function placesIn(listed: Listed): Set<string> {
-  return new Set(listed.map(([section, key]) => `${section}/${key}`));
+function qualifiedNames(options: PackageOptionList): Set<string> {
+  return new Set(options.map(([section, key]) => `${section}/${key}`));
 }
 
-function asked() {
-  const commands = all.pods
+function buildQuery() {
+  const commands = renderedObjects.pods
     .flatMap(([, { containers }]) => containers.flatMap(({ command = [] }) => command))
     .join('\n');
   const programs = [...commands.matchAll(/\/var\/lib\/kolla\/venv\/bin\/([-\w]+)/g)].map(([, program = '']) => program);
-  const applications = applicationsOf(all);
+  const applications = listWsgiApplications(renderedObjects);
   expect(Math.min(new Set(programs).size, applications.length)).toBeGreaterThan(5);
-  const files = [...all.secrets.values()].flatMap((data) =>
-    Object.entries(data).flatMap(([file, text]) => (readers[file] === undefined ? [] : [[readers[file], text]])),
+  const files = [...renderedObjects.secrets.values()].flatMap((data) =>
+    Object.entries(data).flatMap(([file, text]) =>
+      packageByConfigFile[file] === undefined ? [] : [[packageByConfigFile[file], text]],
+    ),
   );
-  expect(new Set(files.map(([reader]) => reader))).toEqual(new Set(Object.values(readers)));
+  expect(new Set(files.map(([reader]) => reader))).toEqual(new Set(Object.values(packageByConfigFile)));
   return {
-    programs: [...new Set(programs)].filter((program) => !others.has(program)),
+    programs: [...new Set(programs)].filter((program) => !kollaPrograms.has(program)),
     applications,
     files,
-    etc,
+    etc: requiredEtcFiles,
   };
 }

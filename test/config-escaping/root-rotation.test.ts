@@ -1,24 +1,27 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { run } from './program.ts';
-import { rootOf, Server } from './server.ts';
-import { filesOf } from './written.ts';
+import { runSubprocess } from './program.ts';
+import { mariadbFixture, MariaDBTestServer } from './server.ts';
+import { renderConfigFiles } from './written.ts';
 
 const [oldPassword, newPassword] = ['old-password', String.raw`new '"\ password`];
-let server: Server;
+let server: MariaDBTestServer;
 
 beforeEach(async () => {
-  server = await Server.start(oldPassword);
+  server = await MariaDBTestServer.start(oldPassword);
 });
 afterEach(() => server.stop());
 
 /** Whether a Job that mounted `admin.cnf` with this password can log in. */
 async function acceptsRoot(password: string): Promise<boolean> {
-  server.write('job.cnf', (await filesOf(rootOf('mariadb', password), server.place))['admin.cnf'] ?? '');
-  return (await run([...server.client('job.cnf'), '-e', 'SELECT 1'])).code === 0;
+  server.writeConfigFile(
+    'job.cnf',
+    (await renderConfigFiles(mariadbFixture('mariadb', password), server.rewriteForHost))['admin.cnf'] ?? '',
+  );
+  return (await runSubprocess([...server.clientCommand('job.cnf'), '-e', 'SELECT 1'])).code === 0;
 }
 
 async function localSql(statements: string): Promise<string> {
-  const { code, stdout, stderr } = await run([...server.client('local.cnf'), '-Ne', statements]);
+  const { code, stdout, stderr } = await runSubprocess([...server.clientCommand('local.cnf'), '-Ne', statements]);
   expect(code, stderr).toBe(0);
   return stdout;
 }
@@ -30,7 +33,7 @@ async function expectOnlyNewPassword(): Promise<void> {
 }
 
 it('does not lock out probes, backups or Jobs when the Secret changes and the server is not restarted', async () => {
-  await server.mount(newPassword);
+  await server.remountSecret(newPassword);
   await localSql('SELECT 1');
   await expectOnlyNewPassword();
 });
@@ -44,7 +47,7 @@ it('does not return to the old root password when the accounts of an older dump 
 });
 
 it('rejects the local account over the network', async () => {
-  const overTcp = [...server.client('admin.cnf').slice(0, 2), '--password=', '-e', 'SELECT 1'];
+  const overTcp = [...server.clientCommand('admin.cnf').slice(0, 2), '--password=', '-e', 'SELECT 1'];
   const [user = ''] = (await localSql('SELECT CURRENT_USER()')).split('@');
-  expect((await run([...overTcp, `--user=${user}`])).stderr).toMatch(/^ERROR (1045|1698) /m);
+  expect((await runSubprocess([...overTcp, `--user=${user}`])).stderr).toMatch(/^ERROR (1045|1698) /m);
 });

@@ -1,12 +1,12 @@
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import type { Ledger } from '../../src/machines/engine/ledger.ts';
-import { venv } from '../../src/machines/parts/pods/program.ts';
-import { run } from './program.ts';
-import type { Server } from './server.ts';
-import { filesOf, programOf, type Given, type Place } from './written.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import type { Checkpoint } from '../../src/machines/engine/ledger.ts';
+import { kollaVenvPath } from '../../src/machines/parts/pods/program.ts';
+import { runSubprocess } from './program.ts';
+import type { MariaDBTestServer } from './server.ts';
+import { renderConfigFiles, renderJobContainer, type ResourceFixture, type HostPathRewriter } from './written.ts';
 
 interface Installation {
   readonly release: string;
@@ -28,20 +28,27 @@ const secretData = {
  * Creates the database of a service. Returns a function that runs its `db-sync` Job with only the files that the Job
  * mounts. The function takes the release to upgrade from, or nothing for the first migration.
  */
-export async function prepareSchemaJob(server: Server, kind: Kind, { release, bin }: Installation) {
+export async function prepareSchemaJob(
+  server: MariaDBTestServer,
+  kind: KindDefinition,
+  { release, bin }: Installation,
+) {
   const name = `r${release.replace('.', '')}`;
   const secrets = Object.fromEntries(Object.entries(secretData).map(([id, data]) => [`${name}-${id}`, data]));
-  const given: Given = { kind, name, spec: { release }, secrets };
-  const place: Place = (text) => server.place(text).replaceAll(`${venv}/bin`, bin);
+  const fixture: ResourceFixture = { kind, name, spec: { release }, secrets };
+  const rewriteForHost: HostPathRewriter = (text) =>
+    server.rewriteForHost(text).replaceAll(`${kollaVenvPath}/bin`, bin);
 
-  server.write('database.sql', (await filesOf(given, place))['database.sql'] ?? '');
-  expect(await run((await programOf(given, 'db-create', place)).command)).toMatchObject({ code: 0 });
+  server.writeConfigFile('database.sql', (await renderConfigFiles(fixture, rewriteForHost))['database.sql'] ?? '');
+  expect(await runSubprocess((await renderJobContainer(fixture, 'db-create', rewriteForHost)).command)).toMatchObject({
+    code: 0,
+  });
 
-  return async (from?: string, checkpoint: Partial<Ledger> = {}) => {
-    const job = await programOf(
-      given,
+  return async (from?: string, checkpoint: Partial<Checkpoint> = {}) => {
+    const job = await renderJobContainer(
+      fixture,
       'db-sync',
-      place,
+      rewriteForHost,
       from === undefined ? checkpoint : { ...checkpoint, release: from },
     );
     const root = mkdtempSync(join(server.folder, 'root-'));
@@ -52,6 +59,6 @@ export async function prepareSchemaJob(server: Server, kind: Kind, { release, bi
     }
     // `keystone-status` opens its keys at the default path before it reads its configuration.
     const mountEtc = `mount -t overlay -o lowerdir=${root}/etc:/etc overlay /etc && exec "$@"`;
-    return run(['unshare', '--mount', 'sh', '-c', mountEtc, 'sh', ...job.command], '', job.env);
+    return runSubprocess(['unshare', '--mount', 'sh', '-c', mountEtc, 'sh', ...job.command], '', job.env);
   };
 }

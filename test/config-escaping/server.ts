@@ -3,34 +3,34 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writ
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { mariadb } from '../../src/machines/mariadb.ts';
-import { anAuthority, signedBy } from '../support/certificates.ts';
-import { run } from './program.ts';
-import { filesOf, type Given, type Place } from './written.ts';
+import { createTestCa, issueTestTlsSecretData } from '../support/certificates.ts';
+import { runSubprocess } from './program.ts';
+import { renderConfigFiles, type ResourceFixture, type HostPathRewriter } from './written.ts';
 
-type Statements = (server: Server) => Promise<string>;
-const none: Statements = () => Promise.resolve('');
+type InitStatements = (server: MariaDBTestServer) => Promise<string>;
+const noStatements: InitStatements = () => Promise.resolve('');
 
 /** A MariaDB of its own, made, set up and started by the files that the Pod has; it listens on loopback. */
-export class Server {
+export class MariaDBTestServer {
   readonly folder = mkdtempSync(join(tmpdir(), 'values-'));
   #port = 0;
   #child: ChildProcess | undefined;
 
-  static async start(password: string, more: Statements = none) {
-    const server = new Server();
+  static async start(password: string, extraStatements: InitStatements = noStatements) {
+    const server = new MariaDBTestServer();
     const { port, close } = await freePort();
     server.#port = port;
     await close();
     for (const folder of ['etc', 'lib', 'run']) mkdirSync(join(server.folder, folder));
-    server.write('database.crt', serverCertificate['ca.crt']);
-    await server.restart(password, more);
+    server.writeConfigFile('database.crt', serverCertificate['ca.crt']);
+    await server.restart(password, extraStatements);
     return server;
   }
 
   /** Where things of the containers lie here. */
-  readonly place: Place = (text) =>
+  readonly rewriteForHost: HostPathRewriter = (text) =>
     text
       // Clients connect to 127.0.0.1, which the certificate does not name.
       .replaceAll('?ssl_ca=', '?ssl_check_hostname=false&ssl_ca=')
@@ -44,13 +44,13 @@ export class Server {
       .replaceAll('3306', String(this.#port));
 
   /** As after a rotation: with another root password. `more` stands before what init.sql has. */
-  async restart(password: string, more: Statements = none): Promise<void> {
-    await this.#end();
-    const files = await filesOf(rootOf('mariadb', password), this.place);
-    files['init.sql'] = (await more(this)) + (files['init.sql'] ?? '');
+  async restart(password: string, extraStatements: InitStatements = noStatements): Promise<void> {
+    await this.#terminate();
+    const files = await renderConfigFiles(mariadbFixture('mariadb', password), this.rewriteForHost);
+    files['init.sql'] = (await extraStatements(this)) + (files['init.sql'] ?? '');
     if (process.getuid?.() === 0) files['my.cnf'] += 'user = root\n';
     files['my.cnf'] += 'innodb_flush_log_at_trx_commit = 0\n'; // Only a crash of the machine could tell.
-    for (const [file, text] of Object.entries(files)) this.write(file, text);
+    for (const [file, text] of Object.entries(files)) this.writeConfigFile(file, text);
     const log = openSync(join(this.folder, 'log'), 'a');
     const env = { PATH: `${process.env['PATH']}:/usr/sbin`, LC_ALL: 'C' };
     const child = spawn('bash', [join(this.folder, 'etc', 'start.sh')], {
@@ -60,24 +60,24 @@ export class Server {
     });
     this.#child = child;
     // As in a container, what it has started ends with it.
-    const endAll = (): void => {
-      process.off('exit', endAll);
+    const killProcessGroup = (): void => {
+      process.off('exit', killProcessGroup);
       spawnSync('bash', ['-c', `kill -KILL -- -${child.pid}`]);
     };
-    child.once('exit', endAll);
+    child.once('exit', killProcessGroup);
     closeSync(log);
-    process.once('exit', endAll);
-    await this.#ready();
+    process.once('exit', killProcessGroup);
+    await this.#waitUntilReady();
   }
 
   /** Replaces the mounted files without a restart, as the kubelet does when the Secret changes. */
-  async mount(password: string): Promise<void> {
-    const files = await filesOf(rootOf('mariadb', password), this.place);
-    for (const file of ['local.cnf', 'init.sql', 'admin.cnf']) this.write(file, files[file] ?? '');
+  async remountSecret(password: string): Promise<void> {
+    const files = await renderConfigFiles(mariadbFixture('mariadb', password), this.rewriteForHost);
+    for (const file of ['local.cnf', 'init.sql', 'admin.cnf']) this.writeConfigFile(file, files[file] ?? '');
   }
 
   /** The path of a new file among those of the containers. */
-  write(file: string, text: string): string {
+  writeConfigFile(file: string, text: string): string {
     const path = join(this.folder, 'etc', file);
     writeFileSync(path, text, { mode: 0o600 });
     return path;
@@ -85,12 +85,17 @@ export class Server {
 
   /** What a query of root answers, a line a row. */
   async query(statement: string): Promise<string[]> {
-    const { code, stdout, stderr } = await run([...this.client('admin.cnf'), '--skip-column-names', '-e', statement]);
+    const { code, stdout, stderr } = await runSubprocess([
+      ...this.clientCommand('admin.cnf'),
+      '--skip-column-names',
+      '-e',
+      statement,
+    ]);
     if (code !== 0) throw new Error(stderr);
     return stdout.split('\n').slice(0, -1);
   }
 
-  client(file: string): string[] {
+  clientCommand(file: string): string[] {
     return ['mariadb', `--defaults-file=${join(this.folder, 'etc', file)}`, '--batch'];
   }
 
@@ -99,34 +104,34 @@ export class Server {
   }
 
   async stop(): Promise<void> {
-    await this.#end();
+    await this.#terminate();
     rmSync(this.folder, { recursive: true, force: true });
   }
 
-  async #ready(): Promise<void> {
-    const until = Date.now() + 60_000;
+  async #waitUntilReady(): Promise<void> {
+    const deadline = Date.now() + 60_000;
     for (;;) {
-      const { code, stderr } = await run([...this.client('local.cnf'), '-e', 'SELECT 1']);
+      const { code, stderr } = await runSubprocess([...this.clientCommand('local.cnf'), '-e', 'SELECT 1']);
       if (code === 0) return;
-      if (this.#child?.exitCode !== null || Date.now() > until) {
-        const why = `MariaDB does not answer: ${stderr}\n${this.log.slice(-4000)}`;
+      if (this.#child?.exitCode !== null || Date.now() > deadline) {
+        const message = `MariaDB does not answer: ${stderr}\n${this.log.slice(-4000)}`;
         await this.stop();
-        throw new Error(why);
+        throw new Error(message);
       }
-      await pause(100);
+      await sleep(100);
     }
   }
 
-  async #end(): Promise<void> {
+  async #terminate(): Promise<void> {
     const child = this.#child;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
-    const ended = new Promise((resolve) => child.once('exit', resolve));
+    const exited = new Promise((resolve) => child.once('exit', resolve));
     child.kill('SIGTERM');
-    await ended;
+    await exited;
   }
 }
 
-export function rootOf(name: string, password: string): Given {
+export function mariadbFixture(name: string, password: string): ResourceFixture {
   return {
     kind: mariadb,
     name,
@@ -134,7 +139,7 @@ export function rootOf(name: string, password: string): Given {
   };
 }
 
-const serverCertificate = await signedBy(await anAuthority(), []);
+const serverCertificate = await issueTestTlsSecretData(await createTestCa(), []);
 
 async function freePort(): Promise<{ port: number; close: () => Promise<void> }> {
   const server = createServer();

@@ -2,19 +2,19 @@ import { chmodSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { keystone } from '../../src/machines/keystone.ts';
-import { beforeRestoreEntry } from '../../src/machines/parts/data/releases.ts';
+import { releaseBeforeRestoreKey } from '../../src/machines/parts/data/releases.ts';
 import { prepareSchemaJob } from './schema-job.ts';
-import { Server } from './server.ts';
+import { MariaDBTestServer } from './server.ts';
 
 /* The `db-sync` Job of an upgrade, with a real MariaDB and substitutes for `keystone-status` and `keystone-manage`. */
 
-let server: Server;
+let server: MariaDBTestServer;
 let runJob: Awaited<ReturnType<typeof prepareSchemaJob>>;
 let firstMigration: Awaited<ReturnType<typeof upgrade>>;
 const path = (name: string) => join(server.folder, 'bin', name);
 
 beforeAll(async () => {
-  server = await Server.start('root');
+  server = await MariaDBTestServer.start('root');
   mkdirSync(path(''));
   writeProgram('python3', `#!/bin/sh\nexec ${process.env['TEST_PYTHON']} "$@"\n`);
   runJob = await prepareSchemaJob(server, keystone, { release: '2026.2', bin: path('') });
@@ -63,7 +63,7 @@ it('completes a migration that is running when the Pod is deleted', async () => 
 });
 
 it('rejects an empty database after a restore and leaves it unchanged', async () => {
-  const checkpoint = { jobOutputs: { [beforeRestoreEntry]: '2026.1' } };
+  const checkpoint = { jobOutputs: { [releaseBeforeRestoreKey]: '2026.1' } };
   await upgrade('exit 0');
   expect(await runJob('', checkpoint)).toMatchObject({ code: 0 });
 

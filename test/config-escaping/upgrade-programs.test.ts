@@ -1,22 +1,22 @@
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { barbican } from '../../src/machines/barbican.ts';
-import { fill } from '../../src/machines/engine/text.ts';
+import { renderTemplate } from '../../src/machines/engine/text.ts';
 import { glance } from '../../src/machines/glance.ts';
 import { keystone } from '../../src/machines/keystone.ts';
-import { releases } from '../../src/machines/parts/data/releases.ts';
-import { cellScript } from '../../src/machines/parts/openstack/cell-scripts.ts';
-import { computeVersionsScript } from '../../src/machines/parts/openstack/nova-upgrade.ts';
+import { supportedReleases } from '../../src/machines/parts/data/releases.ts';
+import { createCellScript } from '../../src/machines/parts/openstack/cell-scripts.ts';
+import { computeVersionCheckScript } from '../../src/machines/parts/openstack/nova-upgrade.ts';
 import { placement } from '../../src/machines/placement.ts';
 import { acceptedBrokerUrls } from '../support/broker-urls.ts';
-import { pythonOf } from './listed.ts';
-import { run } from './program.ts';
-import { Server } from './server.ts';
+import { pythonPathForRelease } from './listed.ts';
+import { runSubprocess } from './program.ts';
+import { MariaDBTestServer } from './server.ts';
 import { prepareSchemaJob } from './schema-job.ts';
 
 /* Programs of the operator that depend on OpenStack's code, run with the packages of each release. */
 
-const names = Object.keys(releases);
+const names = Object.keys(supportedReleases);
 const upgrades = names.slice(1).map((to, index) => ({ from: names[index] ?? '', to }));
 
 /** Prints how oslo.messaging parses each URL, before and after Nova has filled the template of the cell with it. */
@@ -33,8 +33,8 @@ template, *urls = sys.argv[1:]
 json.dump({"configured": [parse(url) for url in urls], "cell": [parse(CellMapping._format_url(template, url)) for url in urls]}, sys.stdout)
 `;
 
-let server: Server;
-beforeAll(async () => void (server = await Server.start('root')));
+let server: MariaDBTestServer;
+beforeAll(async () => void (server = await MariaDBTestServer.start('root')));
 afterAll(() => server.stop());
 
 describe.each(upgrades)('OpenStack $to', ({ from, to }) => {
@@ -42,16 +42,24 @@ describe.each(upgrades)('OpenStack $to', ({ from, to }) => {
   it.each(Object.entries({ keystone, glance, placement, barbican }))(
     'runs the upgrade check of %s',
     async (_, kind) => {
-      const runJob = await prepareSchemaJob(server, kind, { release: to, bin: dirname(pythonOf(to)) });
+      const runJob = await prepareSchemaJob(server, kind, { release: to, bin: dirname(pythonPathForRelease(to)) });
       expect(await runJob()).toMatchObject({ code: 0 });
       expect(await runJob(from)).toMatchObject({ code: 0, stdout: expect.stringContaining('Result: Success') });
     },
   );
 
   it('connects the Nova cell to the configured external broker', async () => {
-    const template = /--transport-url '(.*)'/.exec(cellScript)?.[1] ?? '';
-    const urls = acceptedBrokerUrls.map((url) => fill([{ secret: 's', key: 'k', as: 'broker' }], () => url));
-    const { code, stdout, stderr } = await run([pythonOf(to), '-c', parseCellUrls, template, ...urls]);
+    const template = /--transport-url '(.*)'/.exec(createCellScript)?.[1] ?? '';
+    const urls = acceptedBrokerUrls.map((url) =>
+      renderTemplate([{ secret: 's', key: 'k', encoding: 'broker' }], () => url),
+    );
+    const { code, stdout, stderr } = await runSubprocess([
+      pythonPathForRelease(to),
+      '-c',
+      parseCellUrls,
+      template,
+      ...urls,
+    ]);
     expect(code, stderr).toBe(0);
     const { configured, cell } = JSON.parse(stdout) as Record<string, unknown>;
     expect(cell).toEqual(configured);
@@ -60,16 +68,16 @@ describe.each(upgrades)('OpenStack $to', ({ from, to }) => {
   it('names outdated Nova compute services unless they are deleted or forced down', async () => {
     const database = `nova${to.replace('.', '')}`;
     await server.query(`CREATE DATABASE ${database}; GRANT ALL ON ${database}.* TO nova@'%' IDENTIFIED BY 'secret'`);
-    const url = server.place(`mysql+pymysql://nova:secret@127.0.0.1:3306/${database}`);
-    const config = ['--config-file', server.write('nova.conf', `[database]\nconnection = ${url}\n`)];
-    const python = pythonOf(to);
-    const sync = await run([`${dirname(python)}/nova-manage`, ...config, 'db', 'sync', '--local_cell']);
+    const url = server.rewriteForHost(`mysql+pymysql://nova:secret@127.0.0.1:3306/${database}`);
+    const config = ['--config-file', server.writeConfigFile('nova.conf', `[database]\nconnection = ${url}\n`)];
+    const python = pythonPathForRelease(to);
+    const sync = await runSubprocess([`${dirname(python)}/nova-manage`, ...config, 'db', 'sync', '--local_cell']);
     expect(sync).toMatchObject({ code: 0 });
     await server.query(`INSERT INTO ${database}.services (host, \`binary\`, report_count, version, forced_down, deleted)
       VALUES ('host-old', 'nova-compute', 0, 68, 0, 0), ('host-new', 'nova-compute', 0, 999, 0, 0),
              ('host-down', 'nova-compute', 0, 68, 1, 0), ('host-deleted', 'nova-compute', 0, 68, 0, 1),
              ('host-conductor', 'nova-conductor', 0, 68, 0, 0)`);
-    const check = () => run([python, '-c', computeVersionsScript, ...config], '', { WAIT_SECONDS: '0' });
+    const check = () => runSubprocess([python, '-c', computeVersionCheckScript, ...config], '', { WAIT_SECONDS: '0' });
 
     const { code, stderr } = await check();
     expect({ code, hosts: stderr.match(/host-\w+/g) }, stderr).toEqual({ code: 1, hosts: ['host-old'] });

@@ -1,127 +1,139 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { conditionOf } from '../support/cloud.ts';
-import { harmless, troubles, type Trouble } from './faults.ts';
-import { openStage, podsOf, resourceOf, strike, type Line, type Stage, type Told } from './stage.ts';
+import { operatorOnlyFaults, faultTestCases, type FaultTestCase } from './faults.ts';
+import {
+  startDiagnosticsHarness,
+  listAffectedPods,
+  getResourceByKind,
+  injectFault,
+  type LogEntry,
+  type DiagnosticsHarness,
+  type DiagnosticOutput,
+} from './stage.ts';
 
-let stage: Stage;
+let harness: DiagnosticsHarness;
 beforeAll(async () => {
-  stage = await openStage();
-  expect(await stage.cloud.clock.until(stage.isUp, 600_000)).toBe(true);
+  harness = await startDiagnosticsHarness();
+  expect(await harness.cloud.clock.advanceUntil(harness.isAllReady, 600_000)).toBe(true);
 });
-afterAll(() => stage.close());
+afterAll(() => harness.close());
 
-type Channels = Readonly<Record<string, (told: Told, trouble: Trouble) => string>>;
+type Channels = Readonly<Record<string, (output: DiagnosticOutput, faultCase: FaultTestCase) => string>>;
 
 /** What each channel says while a fault lasts: the object that is the cause, and what is wrong with it. */
-const during: Channels = {
+const channelsDuringFault: Channels = {
   'kubectl get': ({ columns }) => String(columns['Waiting-For']),
   'kubectl openstack status': ({ status }, { kind }) => linesWith(status, `${kind}/`),
   'kubectl openstack why, of it': ({ why }) => why,
   'kubectl openstack why, of all': ({ whyAll }) => whyAll,
-  'kubectl openstack why, of the cloud that it is part of': ({ whyCloud }) => whyCloud,
+  'kubectl openstack why, of the cloud that it is part of': ({ whyControlPlane }) => whyControlPlane,
   'its page': ({ page }) => page,
-  'a Warning among its Events': ({ events }) => textOf(events.filter(({ level }) => level === 'Warning')),
-  'a warning in the log': ({ log }) => textOf(log.filter(({ level }) => level === 'warn')),
+  'a Warning among its Events': ({ events }) => formatLines(events.filter(({ level }) => level === 'Warning')),
+  'a warning in the log': ({ log }) => formatLines(log.filter(({ level }) => level === 'warn')),
 };
 
 /** What each says once it is over: the object, and from when to when. */
-const afterwards: Channels = {
+const channelsAfterFault: Channels = {
   'kubectl openstack history': ({ history }) => history,
   'its page': ({ page }) => page,
-  'its Events, the last of them Normal': ({ events }) => (events.at(-1)?.level === 'Normal' ? textOf(events) : ''),
-  'the log': ({ log }) => textOf(log),
+  'its Events, the last of them Normal': ({ events }) => (events.at(-1)?.level === 'Normal' ? formatLines(events) : ''),
+  'the log': ({ log }) => formatLines(log),
 };
 
-describe.each(troubles)('$fault of $component', (trouble) => {
-  const { kind, object, reason, says, backTo, minutes = 4 } = trouble;
-  const times = { began: 0, ended: 0, up: 0 };
-  const wrong: string[] = [];
-  let told: Told;
-  let after: Told;
+describe.each(faultTestCases)('$fault of $component', (faultCase) => {
+  const { kind, object, reason, expectedText, fallbackState, durationMinutes = 4 } = faultCase;
+  const times = { startedAt: 0, endedAt: 0, recoveredAt: 0 };
+  const violations: string[] = [];
+  let duringFault: DiagnosticOutput;
+  let afterFault: DiagnosticOutput;
 
   beforeAll(async () => {
-    const { clock, world } = stage.cloud;
-    expect(stage.isUp()).toBe(true);
+    const { clock, world } = harness.cloud;
+    expect(harness.isAllReady()).toBe(true);
     // What comes again within minutes is the same outage.
     await clock.advance(15 * 60_000);
-    stage.listen();
-    times.began = clock.now();
-    const end = await strike(stage, trouble);
-    for (let seconds = 0, wasNot = false; seconds < minutes * 60; seconds += 5) {
+    harness.startCapture();
+    times.startedAt = clock.now();
+    const endFault = await injectFault(harness, faultCase);
+    for (let seconds = 0, wasUnready = false; seconds < durationMinutes * 60; seconds += 5) {
       await clock.advance(5_000);
-      const cr = resourceOf(stage.cloud, kind);
+      const cr = getResourceByKind(harness.cloud, kind);
       const [ready, available] = ['Ready', 'Available'].map((type) => conditionOf(cr, type)?.status);
-      const answers = podsOf(world, trouble).some((pod) => conditionOf(pod, 'Ready')?.status === 'True');
-      if (ready === 'True' && wasNot) wrong.push(`Ready after ${seconds + 5} s`);
-      if ((available === 'True') !== answers) wrong.push(`Available is ${available} after ${seconds + 5} s`);
-      wasNot ||= ready === 'False';
+      const hasReadyPod = listAffectedPods(world, faultCase).some(
+        (pod) => conditionOf(pod, 'Ready')?.status === 'True',
+      );
+      if (ready === 'True' && wasUnready) violations.push(`Ready after ${seconds + 5} s`);
+      if ((available === 'True') !== hasReadyPod) violations.push(`Available is ${available} after ${seconds + 5} s`);
+      wasUnready ||= ready === 'False';
     }
-    told = await stage.tell(kind);
-    end();
-    times.ended = clock.now();
-    expect(await clock.until(stage.isUp, 1_200_000)).toBe(true);
-    times.up = clock.now();
+    duringFault = await harness.collectDiagnostics(kind);
+    endFault();
+    times.endedAt = clock.now();
+    expect(await clock.advanceUntil(harness.isAllReady, 1_200_000)).toBe(true);
+    times.recoveredAt = clock.now();
     await clock.advance(30_000);
-    after = await stage.tell(kind);
+    afterFault = await harness.collectDiagnostics(kind);
   });
 
   it('is the cause in the status', () => {
-    expect(told.cause).toMatchObject({ reason });
-    expect(`${told.cause?.kind}/${told.cause?.name}`).toMatch(new RegExp(`^${object}`));
-    expect(Date.parse(told.cause?.since ?? '')).toBeLessThan(times.ended);
+    expect(duringFault.cause).toMatchObject({ reason });
+    expect(`${duringFault.cause?.kind}/${duringFault.cause?.name}`).toMatch(new RegExp(`^${object}`));
+    expect(Date.parse(duringFault.cause?.since ?? '')).toBeLessThan(times.endedAt);
   });
 
   it('has the expected status message', () => {
-    expect(withoutGeneratedValues(String(told.columns['Waiting-For']))).toMatchSnapshot();
+    expect(withoutGeneratedValues(String(duringFault.columns['Waiting-For']))).toMatchSnapshot();
   });
 
   it('is never Ready while it lasts, and Available exactly while a Pod answers', () => {
-    expect(told.columns).toMatchObject({ Ready: 'False', State: backTo ?? 'Degraded' });
-    expect(wrong).toEqual([]);
+    expect(duringFault.columns).toMatchObject({ Ready: 'False', State: fallbackState ?? 'Degraded' });
+    expect(violations).toEqual([]);
   });
 
-  it.each(Object.keys(during))('is told by %s', (name) => {
-    const text = during[name]?.(told, trouble);
+  it.each(Object.keys(channelsDuringFault))('is told by %s', (name) => {
+    const text = channelsDuringFault[name]?.(duringFault, faultCase);
     expect(text).toContain(object);
-    expect(text).toContain(says ?? told.columns['Waiting-For']);
+    expect(text).toContain(expectedText ?? duringFault.columns['Waiting-For']);
   });
 
   it('is the one outage that is listed afterwards, unless a step was to be done again', () => {
-    const outages = after.outages.map(({ kind, name, reason, startTime = '', endTime = '' }) => ({
+    const outages = afterFault.outages.map(({ kind, name, reason, startTime = '', endTime = '' }) => ({
       what: `${kind}/${name} ${reason}`,
       from: Date.parse(startTime),
       until: Date.parse(endTime),
     }));
     const what = expect.stringMatching(new RegExp(`^${object}.*${reason}$`)) as string;
-    expect(outages).toEqual(backTo === undefined ? [{ what, from: near(times.began), until: near(times.up) }] : []);
+    expect(outages).toEqual(
+      fallbackState === undefined ? [{ what, from: near(times.startedAt), until: near(times.recoveredAt) }] : [],
+    );
   });
 
-  it.each(Object.keys(afterwards))('is told afterwards, from when to when, by %s', (name) => {
-    const text = afterwards[name]?.(after, trouble) ?? '';
+  it.each(Object.keys(channelsAfterFault))('is told afterwards, from when to when, by %s', (name) => {
+    const text = channelsAfterFault[name]?.(afterFault, faultCase) ?? '';
     expect(text).toContain(object);
-    const told = [...text.matchAll(/(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)/g)].map(([, day, time]) =>
+    const timestamps = [...text.matchAll(/(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)/g)].map(([, day, time]) =>
       Date.parse(`${day}T${time}Z`),
     );
-    expect(told).toEqual(expect.arrayContaining([near(times.began), near(times.up)]));
+    expect(timestamps).toEqual(expect.arrayContaining([near(times.startedAt), near(times.recoveredAt)]));
   });
 
   it('is counted by the metrics, there and back', () => {
-    const ours = after.passages.filter((passage) => passage.startsWith(`${kind} `));
-    expect(ours[0]).toBe(`${kind} Ready ${backTo ?? 'Degraded'}`);
-    expect(ours.at(-1)).toMatch(/ Ready$/);
+    const ownTransitions = afterFault.transitions.filter((transition) => transition.startsWith(`${kind} `));
+    expect(ownTransitions[0]).toBe(`${kind} Ready ${fallbackState ?? 'Degraded'}`);
+    expect(ownTransitions.at(-1)).toMatch(/ Ready$/);
   });
 });
 
-it.each(harmless)('%s, from which the operator alone suffers, is no news of any resource', async (fault) => {
-  const { clock, world } = stage.cloud;
+it.each(operatorOnlyFaults)('%s, from which the operator alone suffers, is no news of any resource', async (fault) => {
+  const { clock, world } = harness.cloud;
   await clock.advance(15 * 60_000);
-  stage.listen();
-  world.faults.begin(fault);
+  harness.startCapture();
+  world.faults.inject(fault);
   await clock.advance(120_000);
-  world.faults.end(fault);
+  world.faults.clear(fault);
   await clock.advance(30_000);
-  for (const { kind } of stage.resources()) {
-    const { ready, outages, events, log } = await stage.tell(kind);
+  for (const { kind } of harness.resources()) {
+    const { ready, outages, events, log } = await harness.collectDiagnostics(kind);
     expect({ kind, ready, outages, events, log }).toEqual({ kind, ready: 'True', outages: [], events: [], log: [] });
   }
 });
@@ -142,7 +154,7 @@ function withoutGeneratedValues(message: string): string {
     .replaceAll(/(?<=Node\/|node )(one|two|three)\b/g, '<node>');
 }
 
-function textOf(lines: readonly Line[]): string {
+function formatLines(lines: readonly LogEntry[]): string {
   return lines.map(({ time, msg }) => `${time} ${msg}\n`).join('');
 }
 

@@ -1,22 +1,22 @@
-import { cliFor } from '../support/cli.ts';
-import { run } from '../../src/cli/run.ts';
+import { createTestCli } from '../support/cli.ts';
+import { runCli } from '../../src/cli/run.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import type { Outage } from '../../src/machines/engine/status/outages.ts';
-import type { Cause, Status } from '../../src/machines/engine/status/stored.ts';
+import type { NotReadyCause, CustomResourceStatus } from '../../src/machines/engine/status/stored.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { createLog } from '../../src/runtime/serving/log.ts';
-import { customPrinter } from '../../src/sandbox/http/tables/table-custom.ts';
-import type { World } from '../../src/sandbox/world.ts';
-import { everybody } from '../../src/web/access/access.ts';
-import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../support/cloud.ts';
-import { openPages } from '../support/pages.ts';
-import type { Trouble } from './faults.ts';
+import { createLogger } from '../../src/runtime/serving/log.ts';
+import { crdTablePrinter } from '../../src/sandbox/http/tables/table-custom.ts';
+import type { SimulatedCluster } from '../../src/sandbox/world.ts';
+import { loopbackAuthenticator } from '../../src/web/access/access.ts';
+import { conditionOf, isReady, namespace, createTestCluster, type TestCluster } from '../support/cloud.ts';
+import { startTestWebServer } from '../support/pages.ts';
+import type { FaultTestCase } from './faults.ts';
 
 /** What each channel says of one resource. */
-export interface Told {
+export interface DiagnosticOutput {
   /** `kubectl get`, by the name of the column. */
   readonly columns: Readonly<Record<string, unknown>>;
-  readonly cause: Cause | undefined;
+  readonly cause: NotReadyCause | undefined;
   /** Those that went on since `listen`. */
   readonly outages: readonly Outage[];
   readonly ready: string;
@@ -24,18 +24,18 @@ export interface Told {
   /** `kubectl openstack`, by its command. */
   readonly why: string;
   readonly whyAll: string;
-  readonly whyCloud: string;
+  readonly whyControlPlane: string;
   readonly status: string;
   readonly history: string;
   readonly page: string;
   /** Both since `listen`, the oldest first. */
-  readonly events: readonly Line[];
-  readonly log: readonly Line[];
+  readonly events: readonly LogEntry[];
+  readonly log: readonly LogEntry[];
   /** Arrows that metrics count, as `Keystone Ready Degraded`. */
-  readonly passages: readonly string[];
+  readonly transitions: readonly string[];
 }
 
-export interface Line {
+export interface LogEntry {
   readonly time: string;
   readonly level: string;
   readonly msg: string;
@@ -44,65 +44,65 @@ export interface Line {
   readonly name?: string;
 }
 
-export type Stage = Awaited<ReturnType<typeof openStage>>;
+export type DiagnosticsHarness = Awaited<ReturnType<typeof startDiagnosticsHarness>>;
 
 /** A whole cloud that is Ready, with all the ways to ask how it does. */
-export async function openStage() {
+export async function startDiagnosticsHarness() {
   const nodes = ['one', 'two', 'three'].map((name) => ({ name }));
-  const cloud = await testCloud({ nodes, delays: 'real-looking' });
+  const cloud = await createTestCluster({ nodes, delays: 'real-looking' });
   const { clock, world } = cloud;
-  let lines: Line[] = [];
-  let passages: string[] = [];
-  const destination = { write: (line: string) => void lines.push(JSON.parse(line) as Line) };
+  let lines: LogEntry[] = [];
+  let transitions: string[] = [];
+  const destination = { write: (line: string) => void lines.push(JSON.parse(line) as LogEntry) };
   const operator = await cloud.start({
-    log: createLog({ clock, destination }),
-    hooks: { passage: (...arrow) => void passages.push(arrow.join(' ')) },
+    log: createLogger({ clock, destination }),
+    hooks: { onTransition: (...transition) => void transitions.push(transition.join(' ')) },
   });
-  const pages = await openPages(cloud, operator.view, everybody);
+  const pages = await startTestWebServer(cloud, operator.view, loopbackAuthenticator);
   await cloud.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
 
   const resources = (): KubeObject[] => kinds.flatMap(({ type }) => world.api.store.list(type));
-  const isUp = (): boolean => resources().length > 9 && resources().every(isReady);
-  const say = async (...args: string[]): Promise<string> => {
+  const isAllReady = (): boolean => resources().length > 9 && resources().every(isReady);
+  const captureCliOutput = async (...args: string[]): Promise<string> => {
     let text = '';
-    const print = (more: string): void => void (text += more);
-    await run(args, cliFor({ client: cloud.admin, clock, namespace }, print));
+    const print = (chunk: string): void => void (text += chunk);
+    await runCli(args, createTestCli({ client: cloud.admin, clock, namespace }, print));
     return text;
   };
-  const columnsOf = (cr: KubeObject): Told['columns'] => {
+  const printerColumns = (cr: KubeObject): DiagnosticOutput['columns'] => {
     const type = cloud.typeOf(cr.kind);
     const definition = world.api.get(Builtin.CustomResourceDefinition, { name: `${type.plural}.${type.group}` });
-    const printer = customPrinter(definition);
+    const printer = crdTablePrinter(definition);
     const cells = printer.cells(cr, clock.now());
     return Object.fromEntries(printer.columns.map(({ name }, index) => [name, cells[index]]));
   };
-  let began = clock.now();
+  let captureStart = clock.now();
 
   return {
     cloud,
     resources,
-    isUp,
+    isAllReady,
     /** What is told from now on is news. */
-    listen: (): void => {
-      [lines, passages, began] = [[], [], clock.now()];
+    startCapture: (): void => {
+      [lines, transitions, captureStart] = [[], [], clock.now()];
     },
-    tell: async (kind: string): Promise<Told> => {
-      const cr = resourceOf(cloud, kind);
+    collectDiagnostics: async (kind: string): Promise<DiagnosticOutput> => {
+      const cr = getResourceByKind(cloud, kind);
       const { name, uid } = cr.metadata;
-      const { cause, outages = [] } = cr['status'] as Status;
+      const { cause, outages = [] } = cr['status'] as CustomResourceStatus;
       const events = world.api.store.list(Builtin.Event) as Event[];
       return {
-        columns: columnsOf(cr),
+        columns: printerColumns(cr),
         cause,
-        outages: outages.filter(({ endTime }) => endTime === undefined || Date.parse(endTime) >= began),
+        outages: outages.filter(({ endTime }) => endTime === undefined || Date.parse(endTime) >= captureStart),
         ready: conditionOf(cr, 'Ready')?.status ?? 'Unknown',
         available: conditionOf(cr, 'Available')?.status ?? 'Unknown',
-        why: await say('why', `${kind}/${name}`),
-        whyAll: await say('why'),
-        whyCloud: await say('why', 'OpenStackControlPlane/cloud'),
-        status: await say('status', '-o', 'wide'),
-        history: await say('history', `${kind}/${name}`, '-o', 'wide'),
-        page: plainText((await pages.ask(`/resources/${kind}/${namespace}/${name}`)).text),
+        why: await captureCliOutput('why', `${kind}/${name}`),
+        whyAll: await captureCliOutput('why'),
+        whyControlPlane: await captureCliOutput('why', 'OpenStackControlPlane/cloud'),
+        status: await captureCliOutput('status', '-o', 'wide'),
+        history: await captureCliOutput('history', `${kind}/${name}`, '-o', 'wide'),
+        page: plainText((await pages.request(`/resources/${kind}/${namespace}/${name}`)).text),
         events: events
           .filter(({ regarding }) => regarding?.uid === uid)
           .map(({ type, note, eventTime, series }) => ({
@@ -110,10 +110,10 @@ export async function openStage() {
             level: type,
             msg: note,
           }))
-          .filter(({ time }) => Date.parse(time) >= began)
+          .filter(({ time }) => Date.parse(time) >= captureStart)
           .sort((a, b) => a.time.localeCompare(b.time)),
         log: lines.filter((line) => line.kind === kind && line.namespace === namespace && line.name === name),
-        passages,
+        transitions,
       };
     },
     close: async () => {
@@ -131,7 +131,7 @@ interface Event extends KubeObject {
   readonly regarding?: { readonly uid?: string };
 }
 
-export function resourceOf(cloud: TestCloud, kind: string): KubeObject {
+export function getResourceByKind(cloud: TestCluster, kind: string): KubeObject {
   const names: Readonly<Record<string, string>> = { OpenStackControlPlane: 'cloud', OVNNetwork: 'cloud-ovn' };
   const found = cloud.cr(kind, names[kind] ?? `cloud-${kind.toLowerCase()}`);
   if (found === undefined) throw new Error(`there is no ${kind}`);
@@ -139,23 +139,24 @@ export function resourceOf(cloud: TestCloud, kind: string): KubeObject {
 }
 
 /** Begins it; returns what ends it. */
-export async function strike({ cloud }: Stage, trouble: Trouble): Promise<() => void> {
+export async function injectFault({ cloud }: DiagnosticsHarness, faultCase: FaultTestCase): Promise<() => void> {
   const { admin, world } = cloud;
-  const pods = podsOf(world, trouble);
+  const pods = listAffectedPods(world, faultCase);
   const node = String((pods[0]?.['spec'] as { nodeName?: string } | undefined)?.nodeName);
-  const order = trouble.fault.replace('COMPONENT', trouble.component).replace('NODE', node);
-  const { [order]: begin = () => (world.faults.begin(order), () => void world.faults.end(order)) } = byHand(world);
+  const faultName = faultCase.fault.replace('COMPONENT', faultCase.component).replace('NODE', node);
+  const { [faultName]: begin = () => (world.faults.inject(faultName), () => void world.faults.clear(faultName)) } =
+    manualFaults(world);
   const end = begin();
-  if (trouble.by === 'another Pod') {
+  if (faultCase.trigger === 'another Pod') {
     for (const { metadata } of pods) await admin.delete(Builtin.Pod, metadata);
-  } else if (trouble.by === 'another image') {
-    const block = trouble.kind.toLowerCase();
-    const spec = cloud.get(Builtin.Deployment, `cloud-${block}-api`)?.['spec'] as { template: { spec: PodSpec } };
+  } else if (faultCase.trigger === 'another image') {
+    const section = faultCase.kind.toLowerCase();
+    const spec = cloud.get(Builtin.Deployment, `cloud-${section}-api`)?.['spec'] as { template: { spec: PodSpec } };
     const image = `${spec.template.spec.containers[0]?.image}-2`;
     await admin.mergePatch(
       cloud.typeOf('OpenStackControlPlane'),
       { namespace, name: 'cloud' },
-      { spec: { [block]: { image } } },
+      { spec: { [section]: { image } } },
     );
   }
   return end;
@@ -166,15 +167,15 @@ interface PodSpec {
 }
 
 /** Pods of the component that a trouble strikes. */
-export function podsOf(world: World, { component }: Trouble): readonly KubeObject[] {
+export function listAffectedPods(world: SimulatedCluster, { component }: FaultTestCase): readonly KubeObject[] {
   return world.api.store.list(Builtin.Pod).filter(({ metadata: { labels = {} } }) => {
-    const { 'app.kubernetes.io/instance': instance, 'app.kubernetes.io/component': of } = labels;
-    return `${instance}-${of}` === component;
+    const { 'app.kubernetes.io/instance': instance, 'app.kubernetes.io/component': podComponent } = labels;
+    return `${instance}-${podComponent}` === component;
   });
 }
 
 /** What is no fault of the sandbox, since anybody can do it. */
-function byHand({ api }: World): Readonly<Record<string, () => () => void>> {
+function manualFaults({ api }: SimulatedCluster): Readonly<Record<string, () => () => void>> {
   const cordon = (unschedulable: boolean): void => {
     for (const { metadata } of api.store.list(Builtin.Node))
       api.update(Builtin.Node, metadata, (node) => ({ ...node, spec: { ...(node['spec'] as object), unschedulable } }));

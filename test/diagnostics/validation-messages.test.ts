@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
-import { fill } from '../../src/machines/engine/text.ts';
+import { renderTemplate } from '../../src/machines/engine/text.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { definitionOf } from '../api-server/refusals.ts';
-import { placesOf } from '../api-server/refusals/places.ts';
-import { hostile } from '../config-escaping/hostile.ts';
+import { getCrdForKind } from '../api-server/refusals.ts';
+import { listFieldConstraints } from '../api-server/refusals/places.ts';
+import { hostileValues } from '../config-escaping/hostile.ts';
 
 // These snapshots record the wording. Other tests check which rule rejects which value.
 
 it('reports the expected message for each CRD validation rule', async () => {
   const fieldsByMessage = new Map<string, Set<string>>();
-  for (const { path, rules } of kinds.flatMap(({ type }) => placesOf(definitionOf(type.kind)))) {
+  for (const { path, rules } of kinds.flatMap(({ type }) => listFieldConstraints(getCrdForKind(type.kind)))) {
     for (const { messageExpression = '', message = messageExpression } of rules) {
       const field = path.replace(/\.\*$/, '[*]').split('.').at(-1) ?? '';
       fieldsByMessage.set(message, (fieldsByMessage.get(message) ?? new Set<string>()).add(field));
@@ -20,15 +20,15 @@ it('reports the expected message for each CRD validation rule', async () => {
 });
 
 it('reports the expected message for each Secret value that cannot be encoded', async () => {
-  const entries = hostile.flatMap(({ what, value, refused }) => {
-    const messages = (refused?.as ?? []).map((as) => {
+  const entries = hostileValues.flatMap(({ description, value, rejected }) => {
+    const messages = (rejected?.as ?? []).map((as) => {
       try {
-        return fill([{ secret: 'given', key: 'password', as }], () => value);
+        return renderTemplate([{ secret: 'given', key: 'password', encoding: as }], () => value);
       } catch (error) {
         return String(error);
       }
     });
-    return [...new Set(messages)].map((message) => `${what}\n  ${message}\n`);
+    return [...new Set(messages)].map((message) => `${description}\n  ${message}\n`);
   });
   await expect(entries.join('')).toMatchFileSnapshot('__snapshots__/secret-value-messages.txt');
 });

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { byTier, firstSeed } from '../support/tier.ts';
-import { galeraRuns } from './simulator.ts';
+import { galeraRunsByTier } from './simulator.ts';
 
-const runs = byTier(galeraRuns);
+const runs = byTier(galeraRunsByTier);
 
 it(`a Galera cluster loses no write and recovers from random faults, in ${runs} runs from seed ${firstSeed}`, async ({
   signal,

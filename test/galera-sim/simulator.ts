@@ -3,16 +3,16 @@ import { join, relative } from 'node:path';
 import { promisify } from 'node:util';
 
 /** Number of simulator runs in each tier. */
-export const galeraRuns = { gate: 40, nightly: 600 };
+export const galeraRunsByTier = { gate: 40, nightly: 600 };
 
-export interface Campaign {
+export interface GaleraCampaign {
   readonly firstSeed: number;
   readonly runs: number;
   /** A mutation ID. If it is set, only the faults that have its `detects-mutation` comment are injected. */
   readonly faultsFor?: string | undefined;
 }
 
-export interface Failure {
+export interface GaleraRunFailure {
   readonly seed: number;
   /** True if an invariant was violated, false if the agent or the simulator raised another exception. */
   readonly isViolation: boolean;
@@ -20,11 +20,15 @@ export interface Failure {
 }
 
 /** Runs the simulator in `root`, a copy of the repository. Returns the first failure, or null if all runs pass. */
-export async function findFailure(root: string, campaign: Campaign, signal: AbortSignal): Promise<Failure | null> {
+export async function findGaleraFailure(
+  root: string,
+  campaign: GaleraCampaign,
+  signal: AbortSignal,
+): Promise<GaleraRunFailure | null> {
   const { firstSeed, runs, faultsFor } = campaign;
   const script = join(root, relative('.', import.meta.dirname), 'find_failure.py');
   const args = ['-B', script, '--seed', `${firstSeed}`, '--runs', `${runs}`];
   if (faultsFor !== undefined) args.push('--faults-for', faultsFor);
   const { stdout } = await promisify(execFile)('python3', args, { signal });
-  return JSON.parse(stdout) as Failure | null;
+  return JSON.parse(stdout) as GaleraRunFailure | null;
 }

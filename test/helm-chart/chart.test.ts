@@ -3,33 +3,35 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { cache } from '../support/tools.ts';
-import { chart, release, runHelm } from './helm.ts';
+import { toolCacheDir } from '../support/tools.ts';
+import { chartPath, helmReleaseName, runHelm } from './helm.ts';
 
 describe('the chart installs what kustomize installs', () => {
   it.each([
     { scope: 'Cluster', folders: ['crds/', 'config/'], namespace: 'openstack-operator', args: [] },
     { scope: 'Namespace', folders: ['crds/', 'config/namespaced/'], namespace: 'cloud', args: ['--namespace=cloud'] },
   ])('for the scope $scope', ({ scope, folders, namespace, args }) => {
-    const ours = objects(runHelm('template', release, chart, '-n', namespace, '--set', `scope=${scope}`));
-    const theirs = folders.flatMap((folder) => objects(kustomize(folder)));
-    for (const object of theirs) {
-      if (object.kind === 'CustomResourceDefinition') annotate(object);
+    const fromHelm = parseObjects(
+      runHelm('template', helmReleaseName, chartPath, '-n', namespace, '--set', `scope=${scope}`),
+    );
+    const fromKustomize = folders.flatMap((folder) => parseObjects(kustomize(folder)));
+    for (const object of fromKustomize) {
+      if (object.kind === 'CustomResourceDefinition') addKeepAnnotation(object);
       if (object.kind !== 'Deployment') continue;
       const { spec } = (object['spec'] as { template: { spec: PodSpec } }).template;
       const [container] = spec.containers;
-      const said = ['--distro=ubuntu-noble', '--image-prefix=quay.io/openstack.kolla'];
+      const defaultFlags = ['--distro=ubuntu-noble', '--image-prefix=quay.io/openstack.kolla'];
       // Of its own Pod, where kustomize cannot know the namespace.
-      container.args = [...container.args.filter((arg) => !arg.includes('$(NAMESPACE)')), ...args, ...said];
+      container.args = [...container.args.filter((arg) => !arg.includes('$(NAMESPACE)')), ...args, ...defaultFlags];
       container.env = container.env.filter(({ name }) => name !== 'NAMESPACE');
     }
-    expect(byName(ours)).toEqual(byName(theirs));
+    expect(byName(fromHelm)).toEqual(byName(fromKustomize));
   });
 });
 
 it('refuses values that it does not know, and says which', () => {
-  expect(() => runHelm('template', release, chart, '--set', 'replica=3')).toThrow(/replica/);
-  expect(() => runHelm('template', release, chart, '--set', 'clouds.release=epoxy')).toThrow(/release/);
+  expect(() => runHelm('template', helmReleaseName, chartPath, '--set', 'replica=3')).toThrow(/replica/);
+  expect(() => runHelm('template', helmReleaseName, chartPath, '--set', 'clouds.release=epoxy')).toThrow(/release/);
 });
 
 interface PodSpec {
@@ -37,14 +39,17 @@ interface PodSpec {
 }
 
 function kustomize(folder: string): string {
-  return execFileSync(join(cache, 'bin', 'kubectl'), ['kustomize', folder], { encoding: 'utf8', maxBuffer: 2 ** 26 });
+  return execFileSync(join(toolCacheDir, 'bin', 'kubectl'), ['kustomize', folder], {
+    encoding: 'utf8',
+    maxBuffer: 2 ** 26,
+  });
 }
 
-function objects(text: string): KubeObject[] {
+function parseObjects(text: string): KubeObject[] {
   return parseAllDocuments(text).flatMap((document) => (document.toJS() as KubeObject | null) ?? []);
 }
 
-function annotate({ metadata }: KubeObject): void {
+function addKeepAnnotation({ metadata }: KubeObject): void {
   metadata.annotations = { ...metadata.annotations, 'helm.sh/resource-policy': 'keep' };
 }
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { startBareCluster, type BareCluster } from '../support/real-cluster.ts';
-import { chart, release, runHelm } from './helm.ts';
+import { chartPath, helmReleaseName, runHelm } from './helm.ts';
 
 const repository = 'registry.example.org/openstack-operator';
 const digests = { '0.1.0': `sha256:${'1'.repeat(64)}`, '0.2.0': `sha256:${'2'.repeat(64)}` };
@@ -16,7 +16,7 @@ let directory: string;
 const helm = (...args: string[]): string => runHelm('--kubeconfig', cluster.kubeconfig, ...args);
 const archive = (version: string): string => join(directory, `openstack-operator-${version}.tgz`);
 const deploymentField = (path: string): string =>
-  cluster.ask('get', 'deployment/openstack-operator', ...inNamespace, '-o', `jsonpath={${path}}`);
+  cluster.runKubectl('get', 'deployment/openstack-operator', ...inNamespace, '-o', `jsonpath={${path}}`);
 const containerField = (path: string): string => deploymentField(`.spec.template.spec.containers[0].${path}`);
 
 function packageChart(source: string, version: keyof typeof digests): void {
@@ -28,7 +28,7 @@ function packageChart(source: string, version: keyof typeof digests): void {
 /** Returns the directory of a copy of the chart from before the `memory` values were introduced. */
 function olderChart(): string {
   const source = join(directory, 'older');
-  cpSync(chart, source, { recursive: true, dereference: true });
+  cpSync(chartPath, source, { recursive: true, dereference: true });
   const removeLines = (file: string, lines: RegExp) =>
     writeFileSync(join(source, file), readFileSync(join(source, file), 'utf8').replace(lines, ''));
   removeLines('values.yaml', /^memory:\n( .*\n)+/m);
@@ -46,10 +46,10 @@ function documentedUpgrade(): string[] {
 beforeAll(() => {
   directory = mkdtempSync(join(tmpdir(), 'charts-'));
   packageChart(olderChart(), '0.1.0');
-  packageChart(chart, '0.2.0');
+  packageChart(chartPath, '0.2.0');
   cluster = startBareCluster('test-helm-upgrade', { nodes: 0 });
   const values = 'replicas=0,networkPolicy=false';
-  helm('install', release, archive('0.1.0'), ...inNamespace, '--create-namespace', '--set', values);
+  helm('install', helmReleaseName, archive('0.1.0'), ...inNamespace, '--create-namespace', '--set', values);
 });
 afterAll(() => {
   cluster?.stop();
@@ -58,7 +58,10 @@ afterAll(() => {
 
 it.each([
   { command: 'the documented command', args: documentedUpgrade },
-  { command: '--reuse-values', args: () => ['upgrade', release, archive('0.2.0'), ...inNamespace, '--reuse-values'] },
+  {
+    command: '--reuse-values',
+    args: () => ['upgrade', helmReleaseName, archive('0.2.0'), ...inNamespace, '--reuse-values'],
+  },
 ])('$command upgrades the operator image, keeps user values and defaults new values', ({ args }) => {
   expect(containerField('image')).toBe(`${repository}@${digests['0.1.0']}`);
 
@@ -67,9 +70,9 @@ it.each([
   expect(containerField('image')).toBe(`${repository}@${digests['0.2.0']}`);
   expect(containerField('resources.limits.memory')).toBe('384Mi');
   expect(deploymentField('.spec.replicas')).toBe('0');
-  expect(cluster.ask('get', 'networkpolicies', ...inNamespace, '-o', 'name').trim()).toBe('');
+  expect(cluster.runKubectl('get', 'networkpolicies', ...inNamespace, '-o', 'name').trim()).toBe('');
 
-  helm('rollback', release, '1', ...inNamespace);
+  helm('rollback', helmReleaseName, '1', ...inNamespace);
   expect(containerField('image')).toBe(`${repository}@${digests['0.1.0']}`);
 });
 
@@ -78,5 +81,5 @@ it.each([
   { set: 'image.tag=patched', image: `${repository}:patched` },
   { set: `image.tag=patched,image.digest=${digests['0.1.0']}`, image: `${repository}@${digests['0.1.0']}` },
 ])('a released chart with $set runs $image', ({ set, image }) => {
-  expect(runHelm('template', release, archive('0.2.0'), '--set', set)).toContain(`image: ${image}\n`);
+  expect(runHelm('template', helmReleaseName, archive('0.2.0'), '--set', set)).toContain(`image: ${image}\n`);
 });

@@ -2,10 +2,12 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { delimiter, dirname, resolve } from 'node:path';
 import { expect, it } from 'vitest';
-import { linesOf } from '../e2e/support/reader.ts';
-import { kubectlPath, Sandbox } from './sandbox.ts';
+import { readDocumentedCommands } from '../e2e/support/reader.ts';
+import { kubectlPath, SandboxProcess } from './sandbox.ts';
 
-const commands = ['sandbox', 'diagnose-a-failure'].flatMap((page) => linesOf(`docs/tutorials/${page}.md`));
+const commands = ['sandbox', 'diagnose-a-failure'].flatMap((page) =>
+  readDocumentedCommands(`docs/tutorials/${page}.md`),
+);
 
 /** The text that each tutorial section tells the reader to expect from `kubectl openstack why`. */
 const diagnoses: Readonly<Record<string, string>> = {
@@ -14,7 +16,7 @@ const diagnoses: Readonly<Record<string, string>> = {
 };
 
 /** Runs a tutorial command in a shell that is connected to the sandbox. */
-async function run(sandbox: Sandbox, command: string): Promise<{ code: number | null; output: string }> {
+async function run(sandbox: SandboxProcess, command: string): Promise<{ code: number | null; output: string }> {
   const path = [resolve('bin'), dirname(kubectlPath), process.env['PATH']].join(delimiter);
   const child = spawn('bash', ['-c', `exec 2>&1; ${command.replace('http://127.0.0.1:6550', sandbox.url)}`], {
     env: { ...process.env, PATH: path, KUBECONFIG: sandbox.kubeconfig },
@@ -28,17 +30,17 @@ async function run(sandbox: Sandbox, command: string): Promise<{ code: number | 
 
 it('runs the commands of the sandbox and diagnosis tutorials', async () => {
   // One sandbox on a free port replaces the `npm start` commands of both tutorials.
-  const sandbox = await Sandbox.startWhole();
+  const sandbox = await SandboxProcess.startWithControlPlane();
   try {
     const diagnosed: string[] = [];
-    for (const { under, text } of commands.filter((command) => !command.text.startsWith('npm '))) {
+    for (const { heading, text } of commands.filter((command) => !command.text.startsWith('npm '))) {
       if (text.startsWith('kubectl openstack why')) {
-        const expected = diagnoses[under];
-        if (expected === undefined) throw new Error(`No diagnosis is defined for the section "${under}"`);
-        await sandbox.until(`why prints "${expected}"`, async () =>
+        const expected = diagnoses[heading];
+        if (expected === undefined) throw new Error(`No diagnosis is defined for the section "${heading}"`);
+        await sandbox.waitFor(`why prints "${expected}"`, async () =>
           (await run(sandbox, text)).output.includes(expected),
         );
-        diagnosed.push(under);
+        diagnosed.push(heading);
         continue;
       }
       const { code, output } = await run(sandbox, text);

@@ -2,17 +2,17 @@ import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
-import { defaultSettings } from '../../src/machines/engine/settings.ts';
-import { isReady, namespace, testCloud } from '../support/cloud.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/settings.ts';
+import { isReady, namespace, createTestCluster } from '../support/cloud.ts';
 
 const types = ['Secret', 'Service', 'PersistentVolumeClaim', 'Deployment', 'StatefulSet', 'DaemonSet', 'Job'] as const;
 
 /** Everything that the operator makes for a cloud, with its parts on nodes; of Secrets no content. */
-export async function childrenOfACloud(): Promise<KubeObject[]> {
-  const cloud = await testCloud();
+export async function collectManagedResources(): Promise<KubeObject[]> {
+  const cloud = await createTestCluster();
   const privileged = { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } } };
   await cloud.admin.mergePatch(Builtin.Namespace, { name: namespace }, privileged);
-  const operator = await cloud.start({ settings: { ...defaultSettings, allowPrivileged: true } });
+  const operator = await cloud.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
   const sample = parse(readFileSync('samples/controlplane-larger.yaml', 'utf8')) as { spec: { nova: object } };
   await cloud.apply('OpenStackControlPlane', 'cloud', {
     ...sample.spec,
@@ -24,7 +24,7 @@ export async function childrenOfACloud(): Promise<KubeObject[]> {
     memcachedRef: 'cloud-memcached',
   });
   const ready = () => isReady(cloud.cr('OpenStackControlPlane', 'cloud')) && isReady(cloud.cr('Barbican', 'barbican'));
-  if (!(await cloud.clock.until(ready)))
+  if (!(await cloud.clock.advanceUntil(ready)))
     throw new Error(
       JSON.stringify([cloud.cr('OpenStackControlPlane', 'cloud'), cloud.cr('Barbican', 'barbican')], undefined, 1),
     );
@@ -32,11 +32,11 @@ export async function childrenOfACloud(): Promise<KubeObject[]> {
   const lists = await Promise.all(types.map((type) => cloud.admin.list(Builtin[type], { namespace, labelSelector })));
   operator.kill();
   cloud.world.stop();
-  return lists.flatMap(({ items }) => items).map(manifest);
+  return lists.flatMap(({ items }) => items).map(toManifest);
 }
 
 /** As a person would have written it. */
-function manifest({ status: _, data: __, ...object }: KubeObject): KubeObject {
+function toManifest({ status: _, data: __, ...object }: KubeObject): KubeObject {
   const { name, labels, annotations } = object.metadata;
   return {
     ...object,

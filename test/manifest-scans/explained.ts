@@ -1,21 +1,21 @@
 /** Why what a scanner finds stays as it is. */
-interface Explanation {
+interface AcceptedFinding {
   /** As the scanner calls them, with or without what it says. */
   readonly checks: readonly string[];
   /** Objects; `Job/*` for all of a kind, `*` for all. */
-  readonly of: readonly string[];
-  readonly why: string;
+  readonly objects: readonly string[];
+  readonly reason: string;
 }
 
 const operator = 'Deployment/openstack-operator';
 /** Privileged Pods, which both the operator and the namespace must allow (docs/adr/0011-limit-operator-permissions.md). */
-const onNodes = [
+const nodeAgents = [
   'DaemonSet/cloud-neutron-metadata-agent',
   'DaemonSet/cloud-nova-compute',
   'DaemonSet/cloud-ovn-controller',
   'DaemonSet/cloud-ovn-ovs',
 ];
-const privileged = onNodes.filter((name) => !name.endsWith('ovn-controller'));
+const privileged = nodeAgents.filter((name) => !name.endsWith('ovn-controller'));
 /** Those that run several Pods. */
 const replicated = [
   'Deployment/cloud-keystone-api',
@@ -29,85 +29,88 @@ const replicated = [
   'Deployment/cloud-placement-api',
 ];
 
-export const explained: readonly Explanation[] = [
+export const acceptedScanFindings: readonly AcceptedFinding[] = [
   {
     checks: ['pod-networkpolicy', 'CKV2_K8S_6'],
-    of: ['*'],
-    why: 'not done yet: who may reach a cloud is known to its owner alone, who can write one by the labels of its Pods',
+    objects: ['*'],
+    reason:
+      'not done yet: who may reach a cloud is known to its owner alone, who can write one by the labels of its Pods',
   },
   {
     checks: ['container-resources: CPU limit is not set', 'CKV_K8S_11'],
-    of: ['*'],
-    why: 'a limit withholds what the node has to spare; who wants one writes it in `resources`',
+    objects: ['*'],
+    reason: 'a limit withholds what the node has to spare; who wants one writes it in `resources`',
   },
   {
     checks: ['container-resources: Memory limit is not set', 'CKV_K8S_13'],
-    of: [
+    objects: [
       'Deployment/barbican-api',
       'Deployment/cloud-ovn-northd',
       'StatefulSet/cloud-ovn-nb-db',
       'StatefulSet/cloud-ovn-sb-db',
     ],
-    why: 'its `resources` say none',
+    reason: 'its `resources` say none',
   },
   {
     checks: ['container-resources: Memory limit is not set', 'CKV_K8S_13'],
-    of: ['Job/*'],
-    why: 'one that is killed for its memory leaves a schema half changed',
+    objects: ['Job/*'],
+    reason: 'one that is killed for its memory leaves a schema half changed',
   },
   {
     checks: ['container-resources: Memory limit is not set', 'CKV_K8S_13'],
-    of: onNodes,
-    why: 'another template would stop the network of every node, and restart what holds its servers',
+    objects: nodeAgents,
+    reason: 'another template would stop the network of every node, and restart what holds its servers',
   },
   {
     checks: ['container-ephemeral-storage-request-and-limit'],
-    of: ['*'],
-    why: 'what they write beside their volumes is small, and a limit evicts',
+    objects: ['*'],
+    reason: 'what they write beside their volumes is small, and a limit evicts',
   },
   {
     checks: ['container-image-pull-policy', 'CKV_K8S_15'],
-    of: ['*'],
-    why: 'a Pod has to start anew while the registry is away',
+    objects: ['*'],
+    reason: 'a Pod has to start anew while the registry is away',
   },
   {
     checks: ['CKV_K8S_43'],
-    of: ['*'],
-    why: '`image` takes a digest; the default is the tag of a release, for no digest is the same in a mirror that builds its own',
+    objects: ['*'],
+    reason:
+      '`image` takes a digest; the default is the tag of a release, for no digest is the same in a mirror that builds its own',
   },
   {
     checks: ['deployment-has-host-podantiaffinity'],
-    of: [operator],
-    why: 'its Pods are kept apart by topologySpreadConstraints',
+    objects: [operator],
+    reason: 'its Pods are kept apart by topologySpreadConstraints',
   },
   {
     checks: ['deployment-has-poddisruptionbudget'],
-    of: replicated,
-    why: 'not done yet: who drains several nodes at once waits for each to be Ready',
+    objects: replicated,
+    reason: 'not done yet: who drains several nodes at once waits for each to be Ready',
   },
   {
     checks: ['deployment-replicas'],
-    of: ['Deployment/cloud-glance-api', 'Deployment/cloud-memcached', 'Deployment/barbican-api'],
-    why: 'Glance has a volume that one Pod can mount, this version knows one Memcached, and `replicas` of Barbican is its user’s',
+    objects: ['Deployment/cloud-glance-api', 'Deployment/cloud-memcached', 'Deployment/barbican-api'],
+    reason:
+      'Glance has a volume that one Pod can mount, this version knows one Memcached, and `replicas` of Barbican is its user’s',
   },
   {
     checks: ['deployment-strategy'],
-    of: ['Deployment/cloud-glance-api'],
-    why: 'a second Pod could not mount its volume beside the first',
+    objects: ['Deployment/cloud-glance-api'],
+    reason: 'a second Pod could not mount its volume beside the first',
   },
   {
     checks: ['pod-probes-identical'],
-    of: ['*'],
-    why: 'they ask the same with another patience: a Pod is left out long before it is started anew',
+    objects: ['*'],
+    reason: 'they ask the same with another patience: a Pod is left out long before it is started anew',
   },
   {
     checks: ['service-targets-pod'],
-    of: ['Service/cloud-nova-compute'],
-    why: 'it gives names to computes that only pretend, and a cloud with real ones has none',
+    objects: ['Service/cloud-nova-compute'],
+    reason: 'it gives names to computes that only pretend, and a cloud with real ones has none',
   },
   {
     checks: ['CKV_K8S_8'],
-    of: [
+    objects: [
       'Deployment/cloud-neutron-ovn-maintenance-worker',
       'Deployment/cloud-neutron-periodic-workers',
       'Deployment/cloud-nova-conductor',
@@ -115,22 +118,22 @@ export const explained: readonly Explanation[] = [
       'DaemonSet/cloud-neutron-metadata-agent',
       'DaemonSet/cloud-nova-compute',
     ],
-    why: 'they listen to nobody whom a probe could be: they end by themselves, and are started anew',
+    reason: 'they listen to nobody whom a probe could be: they end by themselves, and are started anew',
   },
   {
     checks: ['CKV_K8S_35'],
-    of: ['StatefulSet/cloud-rabbitmq', 'Job/cloud-keystone-bootstrap'],
-    why: 'the programs take it from the environment; a file would have to be read into it first',
+    objects: ['StatefulSet/cloud-rabbitmq', 'Job/cloud-keystone-bootstrap'],
+    reason: 'the programs take it from the environment; a file would have to be read into it first',
   },
   {
     checks: ['container-security-context-privileged', 'CKV_K8S_16'],
-    of: privileged,
-    why: 'they set up the network and the machines of their node',
+    objects: privileged,
+    reason: 'they set up the network and the machines of their node',
   },
   {
     checks: ['CKV_K8S_17', 'CKV_K8S_18'],
-    of: ['DaemonSet/cloud-nova-compute'],
-    why: 'servers go on while the Pod of libvirt is started anew: they are processes of the node',
+    objects: ['DaemonSet/cloud-nova-compute'],
+    reason: 'servers go on while the Pod of libvirt is started anew: they are processes of the node',
   },
   {
     checks: [
@@ -143,30 +146,31 @@ export const explained: readonly Explanation[] = [
       'CKV_K8S_40',
       'container-security-context-user-group-id',
     ],
-    of: onNodes,
-    why: 'they are on the network of their node, and begin as the images of Kolla do: as root, writing what they start with',
+    objects: nodeAgents,
+    reason:
+      'they are on the network of their node, and begin as the images of Kolla do: as root, writing what they start with',
   },
   {
     checks: [
       'container-security-context-readonlyrootfilesystem: The pod has a container with a writable root filesystem',
     ],
-    of: privileged,
-    why: 'images of Kolla write their configuration into their own root',
+    objects: privileged,
+    reason: 'images of Kolla write their configuration into their own root',
   },
   {
     checks: [
       'container-security-context-readonlyrootfilesystem: Container has no configured security context',
       'CKV_K8S_30',
     ],
-    of: ['DaemonSet/cloud-ovn-controller', 'DaemonSet/cloud-ovn-ovs'],
-    why: 'images of Kolla become root by sudo: nothing that could be taken away is not needed for that',
+    objects: ['DaemonSet/cloud-ovn-controller', 'DaemonSet/cloud-ovn-ovs'],
+    reason: 'images of Kolla become root by sudo: nothing that could be taken away is not needed for that',
   },
-  { checks: ['CKV_K8S_38'], of: [operator], why: 'it works by the API of Kubernetes' },
-  { checks: ['CKV_DOCKER_2'], of: ['Dockerfile'], why: 'Kubernetes asks by the probes of the Deployment' },
-  { checks: ['CKV_DOCKER_7'], of: ['Dockerfile'], why: 'it has a tag: the scanner reads no ARG' },
+  { checks: ['CKV_K8S_38'], objects: [operator], reason: 'it works by the API of Kubernetes' },
+  { checks: ['CKV_DOCKER_2'], objects: ['Dockerfile'], reason: 'Kubernetes asks by the probes of the Deployment' },
+  { checks: ['CKV_DOCKER_7'], objects: ['Dockerfile'], reason: 'it has a tag: the scanner reads no ARG' },
   {
     checks: ['CKV_SECRET_4'],
-    of: ['neutrons.yaml', 'novas.yaml'],
-    why: 'it is the form of a URL, in the words that describe a field',
+    objects: ['neutrons.yaml', 'novas.yaml'],
+    reason: 'it is the form of a URL, in the words that describe a field',
   },
 ];

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { livesOfAll, type Chapter, type Moment } from './lives.ts';
+import { recordResourceLifecycles, type LifecycleStage, type LifecycleSnapshot } from './lives.ts';
 import { toolPath } from '../support/tools.ts';
 
 /**
@@ -14,7 +14,7 @@ import { toolPath } from '../support/tools.ts';
  *   Failed        it will not be before somebody mends something
  *   Terminating   it goes
  */
-function verdictsOn(states: readonly string[]): Readonly<Record<Chapter, readonly string[]>> {
+function expectedResults(states: readonly string[]): Readonly<Record<LifecycleStage, readonly string[]>> {
   return {
     'it is made, and no operator runs': ['none: InProgress'],
     'an operator runs': [...states.map((state) => `${state}: InProgress`), 'Ready: Current'],
@@ -33,52 +33,54 @@ function verdictsOn(states: readonly string[]): Readonly<Record<Chapter, readonl
   };
 }
 
-let moments: readonly Moment[];
-let found: readonly Verdict[];
+let snapshots: readonly LifecycleSnapshot[];
+let results: readonly KstatusResult[];
 
 beforeAll(async () => {
-  moments = await livesOfAll();
-  found = kstatusOf(moments.map(({ object }) => object));
+  snapshots = await recordResourceLifecycles();
+  results = kstatusOf(snapshots.map(({ object }) => object));
 });
 
 describe('kstatus, by which Flux and others wait, says what is meant', () => {
   it.each(kinds.map(({ type, stepNames }) => ({ kind: type.kind, stepNames })))(
     'of $kind, whatever befalls it, and in each of its states',
     ({ kind, stepNames }) => {
-      const said: Partial<Record<Chapter, string[]>> = {};
+      const actual: Partial<Record<LifecycleStage, string[]>> = {};
       let last = '';
-      moments.forEach(({ during, object }, index) => {
+      snapshots.forEach(({ stage, object }, index) => {
         if (object.kind !== kind) return;
         const { state = 'none' } = object['status'] as { state?: string };
-        const line = `${state}: ${found[index]?.status}`;
-        if (line !== last) (said[during] ??= []).push(line);
+        const line = `${state}: ${results[index]?.status}`;
+        if (line !== last) (actual[stage] ??= []).push(line);
         last = line;
       });
       // A Pod that is quick is there before anybody looks on its way.
-      if (said['there is room']?.length === 1) said['there is room'].unshift('Degraded: InProgress');
+      if (actual['there is room']?.length === 1) actual['there is room'].unshift('Degraded: InProgress');
       // With the last step it is Ready at once; a new cloud has no networks that would have to be put back, nor a way in.
-      const passed = ['Neutron DBSynced', 'OpenStackControlPlane CoreServicesReady'];
-      const rests = stepNames.slice(0, -1).filter((step) => !passed.includes(`${kind} ${step}`));
-      expect(said).toEqual(verdictsOn(['Pending', ...rests]));
+      const skippedStates = ['Neutron DBSynced', 'OpenStackControlPlane CoreServicesReady'];
+      const visibleStates = stepNames.slice(0, -1).filter((step) => !skippedStates.includes(`${kind} ${step}`));
+      expect(actual).toEqual(expectedResults(['Pending', ...visibleStates]));
     },
   );
 
   it('tells whoever waits in vain what is to be mended, or which resource says it', () => {
-    const told = found.flatMap(({ status, message }) => (status === 'Failed' ? [message] : []));
-    expect(told.filter((text) => !/exceeded quota|"fromLater"|^\w+\/cloud-\w+\b.*\bDegraded\b/.test(text))).toEqual([]);
+    const messages = results.flatMap(({ status, message }) => (status === 'Failed' ? [message] : []));
+    expect(messages.filter((text) => !/exceeded quota|"fromLater"|^\w+\/cloud-\w+\b.*\bDegraded\b/.test(text))).toEqual(
+      [],
+    );
   });
 });
 
-interface Verdict {
+interface KstatusResult {
   readonly status: string;
   readonly message: string;
 }
 
-function kstatusOf(objects: readonly KubeObject[]): Verdict[] {
-  const program = toolPath('kstatus');
+function kstatusOf(objects: readonly KubeObject[]): KstatusResult[] {
+  const kstatusPath = toolPath('kstatus');
   const input = objects.map((object) => `${JSON.stringify(object)}\n`).join('');
-  const lines = execFileSync(program, { encoding: 'utf8', input, maxBuffer: 2 ** 26 })
+  const lines = execFileSync(kstatusPath, { encoding: 'utf8', input, maxBuffer: 2 ** 26 })
     .trim()
     .split('\n');
-  return lines.map((line) => JSON.parse(line) as Verdict);
+  return lines.map((line) => JSON.parse(line) as KstatusResult);
 }

@@ -1,30 +1,30 @@
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import type { Settings } from '../../src/machines/engine/scope.ts';
-import { defaultSettings } from '../../src/machines/engine/settings.ts';
-import { loadDigest } from '../../src/runtime/digest.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import type { OperatorConfig } from '../../src/machines/engine/scope.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/settings.ts';
+import { loadDigestFunction } from '../../src/runtime/digest.ts';
 import type { Operator } from '../../src/runtime/operator.ts';
-import type { Behaviour } from '../../src/sandbox/nodes/behaviour.ts';
-import { namespace, testCloud } from '../support/cloud.ts';
+import type { PodBehavior } from '../../src/sandbox/nodes/behaviour.ts';
+import { namespace, createTestCluster } from '../support/cloud.ts';
 
 /** What goes wrong with Pods. */
-export type Fault = 'hang' | 'fail' | 'neverReady';
+export type PodFault = 'hang' | 'fail' | 'neverReady';
 
 /** The labels that select the Pods of one child of one resource. */
-export type Component = Readonly<Record<string, string>>;
+export type ComponentSelector = Readonly<Record<string, string>>;
 
 /**
  * The cluster that paths are replayed on: what a person with all rights can do to it, and an operator that can be
  * stopped and started. It begins with the CRDs of the kinds and nothing else in its namespace.
  */
-export interface Cluster {
-  readonly kinds: readonly Kind[];
+export interface ModelCluster {
+  readonly kinds: readonly KindDefinition[];
   readonly namespace: string;
-  readonly settings: Settings;
+  readonly settings: OperatorConfig;
   readonly client: KubeClient;
   /** The arrows that the operator says it followed, in order. */
-  readonly passages: readonly { readonly kind: string; readonly from: string; readonly to: string }[];
+  readonly transitions: readonly { readonly kind: string; readonly from: string; readonly to: string }[];
   now(): number;
   /** The operator's keyed digest; known from its first start on. */
   digest(text: string): string;
@@ -32,62 +32,65 @@ export interface Cluster {
   get(type: ResourceType, name: string): KubeObject | undefined;
   list(type: ResourceType, labels: Readonly<Record<string, string>>): readonly KubeObject[];
   /** Makes the Pods of a component, running ones too, behave so until the returned function is called. The newest wins. */
-  behave(component: Component, fault: Fault): Promise<() => Promise<void>>;
+  injectPodFault(component: ComponentSelector, fault: PodFault): Promise<() => Promise<void>>;
   /** Lets the world go on until it holds; false when that took too long. */
-  until(holds: () => boolean): Promise<boolean>;
+  waitFor(predicate: () => boolean): Promise<boolean>;
   startOperator(): Promise<void>;
   /** Resolves when the operator does nothing more. */
   stopOperator(): Promise<void>;
   close(): Promise<void>;
 }
 
-const behaviours: Readonly<Record<Fault, Behaviour>> = {
+const podBehaviors: Readonly<Record<PodFault, PodBehavior>> = {
   hang: { hang: true },
   fail: { exitCode: 1 },
   neverReady: { neverReady: true },
 };
 
-const longest = 15 * 60_000;
+const timeoutMs = 15 * 60_000;
 
 /** Ring 0: a world in this process, on virtual time. */
-export async function sandbox(kinds: readonly Kind[]): Promise<Cluster> {
-  const cloud = await testCloud({ kinds });
-  const { clock, world, admin, random } = cloud;
-  const passages: { kind: string; from: string; to: string }[] = [];
+export async function openSandboxCluster(kinds: readonly KindDefinition[]): Promise<ModelCluster> {
+  const cluster = await createTestCluster({ kinds });
+  const { clock, world, admin, random } = cluster;
+  const transitions: { kind: string; from: string; to: string }[] = [];
   let operator: Operator | undefined;
   let digest: ((text: string) => string) | undefined;
-  const during = async <T>(promise: Promise<T>): Promise<T> => {
+  const advanceUntilSettled = async <T>(promise: Promise<T>): Promise<T> => {
     let isSettled = false;
-    const settle = () => void (isSettled = true);
-    promise.then(settle, settle);
-    if (!(await clock.until(() => isSettled, longest))) throw new Error('the operator neither starts nor stops');
+    const markSettled = () => void (isSettled = true);
+    promise.then(markSettled, markSettled);
+    if (!(await clock.advanceUntil(() => isSettled, timeoutMs)))
+      throw new Error('the operator neither starts nor stops');
     return await promise;
   };
   return {
     kinds,
     namespace,
-    settings: defaultSettings,
+    settings: defaultOperatorConfig,
     client: admin,
-    passages,
+    transitions,
     now: () => clock.now(),
     digest: (text) => {
       if (digest === undefined) throw new Error('the operator has not been started yet');
       return digest(text);
     },
-    get: (type, name) => cloud.get(type, name),
+    get: (type, name) => cluster.get(type, name),
     list: (type, labels) => world.api.store.list(type, namespace).filter((object) => hasLabels(object, labels)),
-    behave: (component, fault) => {
-      const end = world.behave((pod) => hasLabels(pod, component), behaviours[fault]);
-      return Promise.resolve(() => Promise.resolve(end()));
+    injectPodFault: (component, fault) => {
+      const removeFault = world.overridePodBehavior((pod) => hasLabels(pod, component), podBehaviors[fault]);
+      return Promise.resolve(() => Promise.resolve(removeFault()));
     },
-    until: (holds) => clock.until(holds, longest),
+    waitFor: (predicate) => clock.advanceUntil(predicate, timeoutMs),
     startOperator: async () => {
-      const hooks = { passage: (kind: string, from: string, to: string) => void passages.push({ kind, from, to }) };
-      operator = await during(cloud.start({ hooks }));
-      digest ??= await loadDigest(admin, 'operator', random, new AbortController().signal);
+      const hooks = {
+        onTransition: (kind: string, from: string, to: string) => void transitions.push({ kind, from, to }),
+      };
+      operator = await advanceUntilSettled(cluster.start({ hooks }));
+      digest ??= await loadDigestFunction(admin, 'operator', random, new AbortController().signal);
     },
     stopOperator: async () => {
-      if (operator !== undefined) await during(operator.stop());
+      if (operator !== undefined) await advanceUntilSettled(operator.stop());
       operator = undefined;
     },
     close: () => {

@@ -1,9 +1,9 @@
 import { describe, it } from 'vitest';
 import { byTier } from '../support/tier.ts';
-import { assertModelPasses, kindNamed } from './suite.ts';
+import { assertModelPasses, getKindByName } from './suite.ts';
 
 describe('the operator follows the paths of the state machine for a cluster with three members', () => {
   it.each(['MariaDB', 'RabbitMQ', 'OVNNetwork'])('%s', (name) =>
-    assertModelPasses(kindNamed(name), { members: true, arrowsOnly: true, every: byTier({ gate: 5, nightly: 1 }) }),
+    assertModelPasses(getKindByName(name), { members: true, arrowsOnly: true, every: byTier({ gate: 5, nightly: 1 }) }),
   );
 });

@@ -1,18 +1,18 @@
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { transition } from 'xstate';
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import { compiled, decide } from '../../src/machines/engine/machine/decide.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import { getCompiledMachine, nextState } from '../../src/machines/engine/machine/decide.ts';
 import {
   deletionSteps,
-  fact,
-  lifecycles,
-  progresses,
-  type Facts,
-  type Progress,
+  createStepStatus,
+  lifecyclePhases,
+  stepProgressValues,
+  type MachineInput,
+  type StepProgress,
 } from '../../src/machines/engine/machine/facts.ts';
-import { describeTerm, evaluate, type Term } from '../../src/machines/engine/machine/terms.ts';
-import { machines, namesOf } from '../support/machines.ts';
+import { formatGuardClause, evaluateGuardClause, type GuardClause } from '../../src/machines/engine/machine/terms.ts';
+import { kindsByStepSequence, formatKindNames } from '../support/machines.ts';
 
 /** Every combination of `values` over `names`. */
 function* combinations<V>(names: readonly string[], values: readonly V[]): Generator<Record<string, V>> {
@@ -27,55 +27,66 @@ function* combinations<V>(names: readonly string[], values: readonly V[]): Gener
 /** Guards distinguish only done from not done, so `todo` represents every other value. A test below verifies this. */
 const representatives = ['todo', 'done'] as const;
 
-function* everyFacts(kind: Kind): Generator<Facts> {
-  const none = Object.fromEntries(deletionSteps.map((step) => [step, fact('todo')])) as Facts['deletion'];
+function* allMachineInputs(kind: KindDefinition): Generator<MachineInput> {
+  const noDeletionProgress = Object.fromEntries(
+    deletionSteps.map((step) => [step, createStepStatus('todo')]),
+  ) as MachineInput['deletion'];
   for (const steps of combinations(kind.stepNames, representatives)) {
-    const folded = Object.fromEntries(Object.entries(steps).map(([name, is]) => [name, fact(is)]));
-    for (const lifecycle of lifecycles) {
+    const stepStatuses = Object.fromEntries(
+      Object.entries(steps).map(([name, progress]) => [name, createStepStatus(progress)]),
+    );
+    for (const lifecycle of lifecyclePhases) {
       if (lifecycle !== 'deleting') {
-        yield { lifecycle, steps: folded, deletion: none };
+        yield { lifecycle, steps: stepStatuses, deletion: noDeletionProgress };
         // What a step that has been done does now is asked only where all have been.
         for (const name of kind.stepNames) {
-          const ill = { ...fact('done'), healthy: false };
-          if (Object.values(steps).every((is) => is === 'done'))
-            yield { lifecycle, steps: { ...folded, [name]: ill }, deletion: none };
+          const unhealthy = { ...createStepStatus('done'), healthy: false };
+          if (Object.values(steps).every((progress) => progress === 'done'))
+            yield { lifecycle, steps: { ...stepStatuses, [name]: unhealthy }, deletion: noDeletionProgress };
         }
         continue;
       }
       // While deleting only the deletion facts are read: each of them with the steps all todo or all done.
-      if (!Object.values(steps).every((is) => is === 'todo') && !Object.values(steps).every((is) => is === 'done'))
+      if (
+        !Object.values(steps).every((progress) => progress === 'todo') &&
+        !Object.values(steps).every((progress) => progress === 'done')
+      )
         continue;
       for (const deletion of combinations(deletionSteps, representatives)) {
-        const ends = Object.fromEntries(Object.entries(deletion).map(([name, is]) => [name, fact(is)]));
-        yield { lifecycle, steps: folded, deletion: ends as Facts['deletion'] };
+        const deletionStatuses = Object.fromEntries(
+          Object.entries(deletion).map(([name, progress]) => [name, createStepStatus(progress)]),
+        );
+        yield { lifecycle, steps: stepStatuses, deletion: deletionStatuses as MachineInput['deletion'] };
       }
     }
   }
 }
 
 /** Returns the facts with every step that is not done, including the deletion steps, set to `progress`. */
-function withUnfinishedAs(facts: Facts, progress: Progress): Facts {
-  const replace = (steps: Facts['steps']) =>
-    Object.fromEntries(Object.entries(steps).map(([name, step]) => [name, step.is === 'done' ? step : fact(progress)]));
-  return { ...facts, steps: replace(facts.steps), deletion: replace(facts.deletion) as Facts['deletion'] };
+function withUnfinishedAs(input: MachineInput, progress: StepProgress): MachineInput {
+  const replace = (steps: MachineInput['steps']) =>
+    Object.fromEntries(
+      Object.entries(steps).map(([name, step]) => [name, step.health === 'done' ? step : createStepStatus(progress)]),
+    );
+  return { ...input, steps: replace(input.steps), deletion: replace(input.deletion) as MachineInput['deletion'] };
 }
 
 /** Returns the distinct guard terms of all transitions of the machine. */
-function guardTermsOf(kind: Kind): Term[] {
-  const machine = compiled(kind);
-  const terms = statesOf(kind)
+function guardClausesOf(kind: KindDefinition): GuardClause[] {
+  const machine = getCompiledMachine(kind);
+  const clauses = statesOf(kind)
     .concat('Deleting')
     .flatMap((state) => machine.getStateNodeById(`${machine.id}.${state}`).always ?? [])
     .flatMap(({ guard }) => {
       if (guard === undefined) return [];
       // Any other guard could read the facts without going through a term.
       expect(guard).toMatchObject({ type: 'hold' });
-      return (guard as unknown as { params: { terms: Term[] } }).params.terms;
+      return (guard as unknown as { params: { terms: GuardClause[] } }).params.terms;
     });
-  return [...new Map(terms.map((term) => [describeTerm(term), term])).values()];
+  return [...new Map(clauses.map((clause) => [formatGuardClause(clause), clause])).values()];
 }
 
-const statesOf = (kind: Kind): string[] => [
+const statesOf = (kind: KindDefinition): string[] => [
   'Pending',
   ...kind.stepNames,
   'Ready',
@@ -85,15 +96,19 @@ const statesOf = (kind: Kind): string[] => [
 ];
 
 /** What XState's own pure function makes of it. */
-function byXState(kind: Kind, state: string, facts: Facts): { state: string; crossed: unknown[] } {
-  const machine = compiled(kind);
+function transitionWithXState(
+  kind: KindDefinition,
+  state: string,
+  input: MachineInput,
+): { state: string; crossed: unknown[] } {
+  const machine = getCompiledMachine(kind);
   const [outer = '', inner] = state.split('.');
   const value = inner === undefined ? outer : { [outer]: inner };
-  const start = machine.resolveState({ value, context: { facts } });
-  const [next, actions] = transition(machine, start, { type: 'OBSERVED', facts });
-  const rest = Object.entries(next.value).map((path) => path.join('.'))[0];
+  const start = machine.resolveState({ value, context: { facts: input } });
+  const [next, actions] = transition(machine, start, { type: 'OBSERVED', facts: input });
+  const nestedState = Object.entries(next.value).map((path) => path.join('.'))[0];
   return {
-    state: typeof next.value === 'string' ? next.value : (rest ?? ''),
+    state: typeof next.value === 'string' ? next.value : (nestedState ?? ''),
     crossed: actions.filter(({ type }) => type === 'crossed').map(({ params }) => params),
   };
 }
@@ -101,51 +116,55 @@ function byXState(kind: Kind, state: string, facts: Facts): { state: string; cro
 /** The exceptions to confluence: stored states from which the same facts lead elsewhere. There are none. */
 const exceptions: readonly string[] = [];
 
-describe.each(machines.map((same) => ({ name: namesOf(same), kind: same[0] })))('$name', ({ kind }) => {
-  const states = statesOf(kind);
-  const { version } = kind.plan;
+describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group), kind: group[0] })))(
+  '$name',
+  ({ kind }) => {
+    const states = statesOf(kind);
+    const { version } = kind.plan;
 
-  it('comes to the same rest from every stored state (confluence), and deciding again moves nothing (idempotence)', () => {
-    let decisions = 0;
-    const wrong: string[] = [];
-    for (const facts of everyFacts(kind)) {
-      const scratch = decide(kind, undefined, facts);
-      for (const state of states) {
-        const once = decide(kind, { version, state }, facts);
-        decisions += 1;
-        if (decisions % 7 === 0) {
-          const { state: rest, crossed } = byXState(kind, state, facts);
-          if (rest !== once.state || !isDeepStrictEqual(crossed, once.crossed))
-            wrong.push(`${state}: ${once.state}, but XState itself says ${rest}`);
+    it('comes to the same rest from every stored state (confluence), and deciding again moves nothing (idempotence)', () => {
+      let decisions = 0;
+      const violations: string[] = [];
+      for (const input of allMachineInputs(kind)) {
+        const fromScratch = nextState(kind, undefined, input);
+        for (const state of states) {
+          const first = nextState(kind, { version, state }, input);
+          decisions += 1;
+          if (decisions % 7 === 0) {
+            const { state: referenceState, crossed } = transitionWithXState(kind, state, input);
+            if (referenceState !== first.state || !isDeepStrictEqual(crossed, first.transitions))
+              violations.push(`${state}: ${first.state}, but XState itself says ${referenceState}`);
+          }
+          if (first.state !== fromScratch.state && !exceptions.includes(state))
+            violations.push(`${state}: ${first.state} ≠ ${fromScratch.state}`);
         }
-        if (once.state !== scratch.state && !exceptions.includes(state))
-          wrong.push(`${state}: ${once.state} ≠ ${scratch.state}`);
+        const second = nextState(kind, { version, state: fromScratch.state }, input);
+        if (second.state !== fromScratch.state || second.transitions.length > 0)
+          violations.push(`again: ${fromScratch.state} → ${second.state}`);
+        if (JSON.stringify(second.effects) !== JSON.stringify(fromScratch.effects))
+          violations.push(`effects differ in ${fromScratch.state}`);
       }
-      const twice = decide(kind, { version, state: scratch.state }, facts);
-      if (twice.state !== scratch.state || twice.crossed.length > 0)
-        wrong.push(`again: ${scratch.state} → ${twice.state}`);
-      if (JSON.stringify(twice.effects) !== JSON.stringify(scratch.effects))
-        wrong.push(`effects differ in ${scratch.state}`);
-    }
-    expect(wrong.slice(0, 10)).toEqual([]);
-  });
+      expect(violations.slice(0, 10)).toEqual([]);
+    });
 
-  it('has no guard that distinguishes between the values of a step that is not done', () => {
-    const terms = guardTermsOf(kind);
-    expect(terms.length).toBeGreaterThan(kind.stepNames.length);
-    const results = (facts: Facts) => terms.filter((term) => evaluate(term, facts).holds).map(describeTerm);
-    for (const facts of everyFacts(kind))
-      for (const progress of progresses.filter((value) => value !== 'done'))
-        expect(results(withUnfinishedAs(facts, progress)), progress).toEqual(results(facts));
-  });
+    it('has no guard that distinguishes between the values of a step that is not done', () => {
+      const clauses = guardClausesOf(kind);
+      expect(clauses.length).toBeGreaterThan(kind.stepNames.length);
+      const satisfiedClauses = (input: MachineInput) =>
+        clauses.filter((clause) => evaluateGuardClause(clause, input).holds).map(formatGuardClause);
+      for (const input of allMachineInputs(kind))
+        for (const progress of stepProgressValues.filter((value) => value !== 'done'))
+          expect(satisfiedClauses(withUnfinishedAs(input, progress)), progress).toEqual(satisfiedClauses(input));
+    });
 
-  it('begins at Pending where the stored state is unknown, or of a version that nothing translates', () => {
-    const [facts] = everyFacts(kind);
-    if (facts === undefined) throw new Error('no facts');
-    const scratch = decide(kind, undefined, facts).state;
-    for (const state of ['Nonsense', 'constructor', '__proto__', '', 'Deleting.Nonsense', 'Ready.Requested']) {
-      expect(decide(kind, { version, state }, facts).state).toBe(scratch);
-    }
-    expect(decide(kind, { version: version + 1, state: 'Ready' }, facts).state).toBe(scratch);
-  });
-});
+    it('begins at Pending where the stored state is unknown, or of a version that nothing translates', () => {
+      const [input] = allMachineInputs(kind);
+      if (input === undefined) throw new Error('no facts');
+      const fromScratch = nextState(kind, undefined, input).state;
+      for (const state of ['Nonsense', 'constructor', '__proto__', '', 'Deleting.Nonsense', 'Ready.Requested']) {
+        expect(nextState(kind, { version, state }, input).state).toBe(fromScratch);
+      }
+      expect(nextState(kind, { version: version + 1, state: 'Ready' }, input).state).toBe(fromScratch);
+    });
+  },
+);

@@ -1,21 +1,21 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { defineKind } from '../../src/machines/engine/kind.ts';
-import type { Scope } from '../../src/machines/engine/scope.ts';
+import type { RenderContext } from '../../src/machines/engine/scope.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { generated, password } from '../../src/machines/parts/data/secret.ts';
-import { job } from '../../src/machines/parts/pods/job.ts';
-import { directPod, imageFor } from '../../src/machines/parts/pods/pod-spec.ts';
-import { deployment } from '../../src/machines/parts/pods/workload.ts';
-import { deletionPolicy, image } from '../../src/machines/parts/spec.ts';
-import { sandbox } from './cluster.ts';
-import { testModel } from './report.ts';
-import { withoutCleanUp } from './unreachable.ts';
+import { generatedSecret, passwordGenerator } from '../../src/machines/parts/data/secret.ts';
+import { jobResource } from '../../src/machines/parts/pods/job.ts';
+import { restrictedPodSpec, imageFor } from '../../src/machines/parts/pods/pod-spec.ts';
+import { deploymentResource } from '../../src/machines/parts/pods/workload.ts';
+import { deletionPolicyField, imageField } from '../../src/machines/parts/spec.ts';
+import { openSandboxCluster } from './cluster.ts';
+import { runModelTest } from './report.ts';
+import { unreachableWithoutCleanUp } from './unreachable.ts';
 
-const spec = z.strictObject({ image, deletionPolicy });
+const spec = z.strictObject({ image: imageField, deletionPolicy: deletionPolicyField });
 type Spec = z.output<typeof spec>;
 
-const program = (scope: Scope<Spec>) => ({
+const container = (scope: RenderContext<Spec>) => ({
   name: 'kettle',
   image: imageFor(scope, 'kettle'),
   user: 42,
@@ -25,26 +25,26 @@ const program = (scope: Scope<Spec>) => ({
 
 /** A kind that no test was ever written for. */
 const kettle = defineKind(
-  { kind: 'Kettle', plural: 'kettles', about: 'Boils water.', spec },
+  { kind: 'Kettle', plural: 'kettles', description: 'Boils water.', spec },
   {
     version: 1,
-    recordOn: 'password',
+    checkpointSecret: 'password',
     steps: {
       Filled: {
-        about: 'There is water in it.',
-        apply: [
-          generated<Spec>({ id: 'password', keys: { password: password(16) } }),
-          job<Spec>({ id: 'fill', key: (scope) => ({ image: imageFor(scope, 'kettle') }), program }),
+        description: 'There is water in it.',
+        resources: [
+          generatedSecret<Spec>({ id: 'password', keys: { password: passwordGenerator(16) } }),
+          jobResource<Spec>({ id: 'fill', inputs: (scope) => ({ image: imageFor(scope, 'kettle') }), container }),
         ],
       },
       Boiling: {
-        about: 'The water boils.',
-        apply: [
-          deployment<Spec>({
+        description: 'The water boils.',
+        resources: [
+          deploymentResource<Spec>({
             id: 'heater',
             replicas: () => 1,
             image: (scope) => imageFor(scope, 'kettle'),
-            pod: (scope) => directPod(scope, program(scope)),
+            pod: (scope) => restrictedPodSpec(scope, container(scope)),
           }),
         ],
       },
@@ -53,25 +53,33 @@ const kettle = defineKind(
 );
 
 describe('the model test of a new kind', () => {
-  const options = { kinds: [...kinds, kettle], open: sandbox };
+  const options = { kinds: [...kinds, kettle], open: openSandboxCluster };
 
   it('needs only the declaration of the kind', async () => {
-    const report = await testModel(kettle, { ...options, unreachable: withoutCleanUp });
+    const report = await runModelTest(kettle, { ...options, unreachable: unreachableWithoutCleanUp });
     expect([...report.coverageErrors, ...report.failures]).toEqual([]);
-    expect(report.means.used).toBe(report.means.all);
+    expect(report.faults.used).toBe(report.faults.all);
     expect(report.covered).toBeGreaterThan(18);
   });
 
   it.each([
-    { problem: 'omits an unreachable transition', unreachable: withoutCleanUp.slice(1), named: withoutCleanUp[0]! },
+    {
+      problem: 'omits an unreachable transition',
+      unreachable: unreachableWithoutCleanUp.slice(1),
+      transition: unreachableWithoutCleanUp[0]!,
+    },
     {
       problem: 'has a reachable transition',
-      unreachable: [...withoutCleanUp, 'Ready → Degraded'],
-      named: 'Ready → Degraded',
+      unreachable: [...unreachableWithoutCleanUp, 'Ready → Degraded'],
+      transition: 'Ready → Degraded',
     },
-    { problem: 'has an unknown transition', unreachable: [...withoutCleanUp, 'Ready → Cold'], named: 'Ready → Cold' },
-  ])('fails if the reviewed list $problem', async ({ unreachable, named }) => {
-    const report = await testModel(kettle, { ...options, arrowsOnly: true, every: 100, unreachable });
-    expect(report.coverageErrors).toEqual([expect.stringContaining(named)]);
+    {
+      problem: 'has an unknown transition',
+      unreachable: [...unreachableWithoutCleanUp, 'Ready → Cold'],
+      transition: 'Ready → Cold',
+    },
+  ])('fails if the reviewed list $problem', async ({ unreachable, transition }) => {
+    const report = await runModelTest(kettle, { ...options, arrowsOnly: true, every: 100, unreachable });
+    expect(report.coverageErrors).toEqual([expect.stringContaining(transition)]);
   });
 });

@@ -1,36 +1,48 @@
 import { Builtin } from '../../src/kube/object.ts';
-import type { Child } from '../../src/machines/engine/child.ts';
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import type { DeletionStep, Progress } from '../../src/machines/engine/machine/facts.ts';
-import type { Fault } from './cluster.ts';
-import type { When } from './graph.ts';
-import * as harm from './harm.ts';
-import type { Site, Undo } from './harm.ts';
-import { afflict, at, isResource, lasting, without, workloads, type Begun, type Hold, type Means } from './means.ts';
-import { crFor, hasDeletionPolicy } from './specs.ts';
+import type { ManagedResource } from '../../src/machines/engine/child.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import type { DeletionStep, StepProgress } from '../../src/machines/engine/machine/facts.ts';
+import type { PodFault } from './cluster.ts';
+import type { FaultTiming } from './graph.ts';
+import * as tampering from './harm.ts';
+import type { FaultTarget, UndoFault } from './harm.ts';
+import {
+  injectResourcePodFault,
+  describeManagedResource,
+  isCustomResource,
+  persistentFault,
+  withoutCheckpointEntry,
+  workloadKinds,
+  type ActiveFault,
+  type StepBlocker,
+  type InjectableFault,
+} from './means.ts';
+import { buildCustomResource, hasDeletionPolicy } from './specs.ts';
 
-const isStoppable = (child: Child<unknown>): boolean =>
-  [...workloads, Builtin.Job.kind].includes(child.type.kind) || isResource(child);
+const isStoppable = (resource: ManagedResource<unknown>): boolean =>
+  [...workloadKinds, Builtin.Job.kind].includes(resource.type.kind) || isCustomResource(resource);
 
 /** What keeps a deletion from going on; undefined where there is nothing that could. */
-export function deletionHold(kind: Kind, step: DeletionStep): Hold | undefined {
+export function deletionStepBlocker(kind: KindDefinition, step: DeletionStep): StepBlocker | undefined {
   if (step !== 'Unreferenced' && !hasDeletionPolicy(kind)) return undefined;
   switch (step) {
     case 'Unreferenced':
-      return { gives: 'blocked', begin: refer };
+      return { progress: 'blocked', inject: createReferrer };
     case 'Stopped':
-      return held(kind.children.filter(isStoppable));
+      return finalizerBlocker(kind.managedResources.filter(isStoppable));
     case 'CleanedUp': {
-      const child = cleanUpOf(kind);
-      return child && { gives: 'working', begin: (site) => afflict(site, child, 'hang') };
+      const resource = findCleanUpJob(kind);
+      return resource && { progress: 'working', inject: (target) => injectResourcePodFault(target, resource, 'hang') };
     }
     case 'Removed':
-      return held(kind.children.filter(({ verb, holds }) => holds === 'data' && verb !== 'require'));
+      return finalizerBlocker(
+        kind.managedResources.filter(({ verb, holds }) => holds === 'data' && verb !== 'require'),
+      );
   }
 }
 
 /** Why there is nothing that could, or that could undo it. */
-export function nothingFor(kind: Kind, step: DeletionStep, when: When): string {
+export function explainMissingDeletionFault(kind: KindDefinition, step: DeletionStep, timing: FaultTiming): string {
   if (step !== 'Unreferenced' && !hasDeletionPolicy(kind)) return 'it has no deletionPolicy, and so all is kept';
   switch (step) {
     case 'Unreferenced':
@@ -40,62 +52,84 @@ export function nothingFor(kind: Kind, step: DeletionStep, when: When): string {
     case 'CleanedUp':
       return 'it has nothing to clean up';
     case 'Removed':
-      return when === 'before' ? 'it has no data to remove' : 'the resource goes with its data';
+      return timing === 'before' ? 'it has no data to remove' : 'the resource goes with its data';
   }
 }
 
 /** How a deletion can stand badly otherwise, and go back. What was removed stays so: the resource goes with it. */
-export function deletionMeans(kind: Kind): Means[] {
-  const cleanUp = cleanUpOf(kind);
+export function deletionFaults(kind: KindDefinition): InjectableFault[] {
+  const cleanUp = findCleanUpJob(kind);
   return [
-    make('Unreferenced', 'blocked', 'after', 'another resource names it', async (site) => lasting(await refer(site))),
-    make('Stopped', 'working', 'after', 'a workload is put back from a backup', async (site) => {
-      const child = kind.children.find((one) => isStoppable(one) && site.backups.has(one.id));
-      const backup = site.backups.get(child?.id ?? '');
-      if (child === undefined || backup === undefined) throw new Error('no workload was there to be put back');
-      return lasting(await harm.restore(site.cluster, child.type, backup));
+    deletionFault('Unreferenced', 'blocked', 'after', 'another resource names it', async (target) =>
+      persistentFault(await createReferrer(target)),
+    ),
+    deletionFault('Stopped', 'working', 'after', 'a workload is put back from a backup', async (target) => {
+      const resource = kind.managedResources.find(
+        (candidate) => isStoppable(candidate) && target.backups.has(candidate.id),
+      );
+      const backup = target.backups.get(resource?.id ?? '');
+      if (resource === undefined || backup === undefined) throw new Error('no workload was there to be put back');
+      return persistentFault(await tampering.restoreWithFinalizer(target.cluster, resource.type, backup));
     }),
-    ...(cleanUp === undefined ? [] : meansOfCleanUp(cleanUp)),
+    ...(cleanUp === undefined ? [] : cleanUpFaults(cleanUp)),
   ];
 }
 
-function meansOfCleanUp(child: Child<unknown>): Means[] {
-  const again = (fault: Fault) => async (site: Site) => {
-    const undo = await afflict(site, child, fault);
-    await harm.rewrite(site, child, (ledger) => without(ledger, child));
-    return lasting(undo);
+function cleanUpFaults(resource: ManagedResource<unknown>): InjectableFault[] {
+  const rerunWith = (fault: PodFault) => async (target: FaultTarget) => {
+    const undo = await injectResourcePodFault(target, resource, fault);
+    await tampering.rewriteCheckpoint(target, resource, (checkpoint) => withoutCheckpointEntry(checkpoint, resource));
+    return persistentFault(undo);
   };
-  const fails = async (site: Site) => lasting(await afflict(site, child, 'fail'));
+  const failJob = async (target: FaultTarget) =>
+    persistentFault(await injectResourcePodFault(target, resource, 'fail'));
   return [
-    make('CleanedUp', 'failed', 'before', `${at(child)} fails`, fails),
-    make('CleanedUp', 'working', 'after', `${at(child)} has to run again, and gets nowhere`, again('hang')),
-    make('CleanedUp', 'failed', 'after', `${at(child)} has to run again, and fails`, again('fail')),
+    deletionFault('CleanedUp', 'failed', 'before', `${describeManagedResource(resource)} fails`, failJob),
+    deletionFault(
+      'CleanedUp',
+      'working',
+      'after',
+      `${describeManagedResource(resource)} has to run again, and gets nowhere`,
+      rerunWith('hang'),
+    ),
+    deletionFault(
+      'CleanedUp',
+      'failed',
+      'after',
+      `${describeManagedResource(resource)} has to run again, and fails`,
+      rerunWith('fail'),
+    ),
   ];
 }
 
-function make(
+function deletionFault(
   step: DeletionStep,
-  is: Progress,
-  when: When,
-  says: string,
-  begin: (site: Site) => Begun | Promise<Begun>,
-): Means {
-  return { change: { fact: 'deletion', step, is }, when, says, begin: async (site) => await begin(site) };
+  progress: StepProgress,
+  timing: FaultTiming,
+  description: string,
+  inject: (target: FaultTarget) => ActiveFault | Promise<ActiveFault>,
+): InjectableFault {
+  return {
+    change: { field: 'deletion', step, value: progress },
+    timing,
+    description,
+    inject: async (target) => await inject(target),
+  };
 }
 
-function cleanUpOf(kind: Kind): Child<unknown> | undefined {
-  return kind.plan.cleanUp?.find((child) => child.verb === 'run');
+function findCleanUpJob(kind: KindDefinition): ManagedResource<unknown> | undefined {
+  return kind.plan.cleanUp?.find((resource) => resource.verb === 'run');
 }
 
 /** A finalizer on the first of them that is there. From a state before there is any, nothing has to be held. */
-function held(children: readonly Child<unknown>[]): Hold | undefined {
-  if (children.length === 0) return undefined;
+function finalizerBlocker(resources: readonly ManagedResource<unknown>[]): StepBlocker | undefined {
+  if (resources.length === 0) return undefined;
   return {
-    gives: 'working',
-    begin: async (site) => {
-      for (const child of children) {
-        const live = harm.liveChild(site, child);
-        if (live !== undefined) return await harm.hold(site.cluster, child.type, live);
+    progress: 'working',
+    inject: async (target) => {
+      for (const resource of resources) {
+        const live = tampering.getLiveObject(target, resource);
+        if (live !== undefined) return await tampering.addBlockingFinalizer(target.cluster, resource.type, live);
       }
       return () => Promise.resolve();
     },
@@ -103,10 +137,10 @@ function held(children: readonly Child<unknown>[]): Hold | undefined {
 }
 
 /** Another resource that names this one. */
-async function refer({ cluster, name }: Site): Promise<Undo> {
+async function createReferrer({ cluster, name }: FaultTarget): Promise<UndoFault> {
   const kind = cluster.kinds.find(({ declaration }) => declaration.kind === 'Referrer');
   if (kind === undefined) throw new Error('no kind refers to others');
   const ref = { namespace: cluster.namespace, name: 'referrer' };
-  await cluster.client.create(kind.type, crFor(kind, ref.namespace, ref.name, { target: name }));
-  return () => harm.goneIsFine(cluster.client.delete(kind.type, ref));
+  await cluster.client.create(kind.type, buildCustomResource(kind, ref.namespace, ref.name, { target: name }));
+  return () => tampering.ignoreNotFound(cluster.client.delete(kind.type, ref));
 }

@@ -1,187 +1,211 @@
 import { getShortestPaths } from 'xstate/graph';
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import { compiled, decideFrom } from '../../src/machines/engine/machine/decide.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import { getCompiledMachine, nextStateFrom } from '../../src/machines/engine/machine/decide.ts';
 import {
   type DeletionStep,
   deletionSteps,
-  fact,
-  type Facts,
-  illness,
-  type Lifecycle,
-  lifecycles,
-  type Progress,
-  progresses,
+  createStepStatus,
+  type MachineInput,
+  firstUnhealthyStep,
+  type LifecyclePhase,
+  lifecyclePhases,
+  type StepProgress,
+  stepProgressValues,
 } from '../../src/machines/engine/machine/facts.ts';
-import type { Crossed, Machine } from '../../src/machines/engine/machine/machine.ts';
-import { describeTerm, type Term } from '../../src/machines/engine/machine/terms.ts';
+import type { TakenTransition, KindMachine } from '../../src/machines/engine/machine/machine.ts';
+import { formatGuardClause, type GuardClause } from '../../src/machines/engine/machine/terms.ts';
 
 /** One fact becomes something else. `stored` is no fact: the status is replaced by one that names this state. */
-export type Change =
-  | { readonly fact: 'step'; readonly step: string; readonly is: Progress }
-  | { readonly fact: 'lifecycle'; readonly is: Lifecycle }
-  | { readonly fact: 'health'; readonly is: 'ill' | 'well' }
-  | { readonly fact: 'deletion'; readonly step: DeletionStep; readonly is: Progress }
-  | { readonly fact: 'stored'; readonly is: string };
+export type InputChange =
+  | { readonly field: 'step'; readonly step: string; readonly value: StepProgress }
+  | { readonly field: 'lifecycle'; readonly value: LifecyclePhase }
+  | { readonly field: 'health'; readonly value: 'ill' | 'well' }
+  | { readonly field: 'deletion'; readonly step: DeletionStep; readonly value: StepProgress }
+  | { readonly field: 'stored'; readonly value: string };
 
-export type StepChange = Extract<Change, { readonly step: string }>;
+export type StepChange = Extract<InputChange, { readonly step: string }>;
 
 /** `before` a step was ever done, or `after`: the world has other ways to hold it back than to take it away. */
-export type When = 'before' | 'after';
+export type FaultTiming = 'before' | 'after';
 
 /** One event of a path, where the machine comes to rest after it, and the arrows on the way. */
-export interface Leg {
-  readonly change: Change;
-  readonly when: When;
-  readonly rests: string;
-  readonly crosses: readonly Crossed[];
+export interface PathSegment {
+  readonly change: InputChange;
+  readonly timing: FaultTiming;
+  readonly expectedState: string;
+  readonly transitions: readonly TakenTransition[];
 }
 
-export interface Path {
+export interface ModelPath {
   /** Where the machine rests, and on what facts, before the first event. */
-  readonly start: { readonly state: string; readonly facts: Facts };
-  readonly legs: readonly Leg[];
+  readonly start: { readonly state: string; readonly input: MachineInput };
+  readonly segments: readonly PathSegment[];
 }
 
 /** What can be brought about in a cluster. */
-export interface Abilities {
+export interface FaultCapabilities {
   /** How the step stands, held back from the beginning; `done` where nothing can hold it back. */
-  initial(step: string): Progress;
+  initialProgress(step: string): StepProgress;
   /** Why this cannot be brought about; undefined where it can. */
-  obstacle(change: StepChange, when: When): string | undefined;
+  unsupportedReason(change: StepChange, timing: FaultTiming): string | undefined;
 }
 
 /** An arrow that no path follows by way of facts alone, and why. */
-export interface Missing {
-  readonly arrow: Crossed;
+export interface UncoveredTransition {
+  readonly transition: TakenTransition;
   readonly reason: string;
 }
 
-export interface Model {
-  readonly arrows: readonly Crossed[];
+export interface PathModel {
+  readonly transitions: readonly TakenTransition[];
   /** Together they follow every arrow, and make every change, that the abilities allow. */
-  readonly paths: readonly Path[];
+  readonly paths: readonly ModelPath[];
   /** Paths that end with a status put back, for arrows that facts alone do not lead to. */
-  readonly restored: readonly Path[];
+  readonly restorePaths: readonly ModelPath[];
   /** Arrows that facts alone do not lead to, with those of `restored` among them. */
-  readonly missing: readonly Missing[];
+  readonly uncovered: readonly UncoveredTransition[];
   /** The shortest path to where this change can be made, with it as its last event. */
-  pathTo(change: StepChange, when: When): Path | undefined;
+  pathTo(change: StepChange, timing: FaultTiming): ModelPath | undefined;
 }
 
-export function modelOf(kind: Kind, abilities: Abilities): Model {
-  const arrows = arrowsOf(compiled(kind));
-  const places = placesOf(kind, abilities);
-  const edges = places.flatMap((place) => edgesFrom(kind, abilities, place));
-  const paths = cover(edges);
-  const followed = new Set(paths.flatMap((path) => path.legs.flatMap((leg) => leg.crosses.map(arrowName))));
-  const lacking = arrows.filter((arrow) => !followed.has(arrowName(arrow)));
+export function buildPathModel(kind: KindDefinition, capabilities: FaultCapabilities): PathModel {
+  const transitions = listTransitions(getCompiledMachine(kind));
+  const reachable = findReachableStates(kind, capabilities);
+  const edges = reachable.flatMap((origin) => edgesFrom(kind, capabilities, origin));
+  const paths = selectCoveringPaths(edges);
+  const covered = new Set(
+    paths.flatMap((path) => path.segments.flatMap((segment) => segment.transitions.map(transitionName))),
+  );
+  const uncovered = transitions.filter((transition) => !covered.has(transitionName(transition)));
   return {
-    arrows,
+    transitions,
     paths,
-    restored: cover(lacking.flatMap((arrow) => restoring(kind, arrow, places) ?? [])),
-    missing: lacking.map((arrow) => ({ arrow, reason: whyMissing(kind, arrow, arrows, places, abilities) })),
-    pathTo: (change, when) => {
-      const wanted = changeName(change, when);
-      return edges.find((path) => path.legs.slice(-1).some((leg) => changeName(leg.change, leg.when) === wanted));
+    restorePaths: selectCoveringPaths(
+      uncovered.flatMap((transition) => findRestorePath(kind, transition, reachable) ?? []),
+    ),
+    uncovered: uncovered.map((transition) => ({
+      transition,
+      reason: explainUncovered(kind, transition, transitions, reachable, capabilities),
+    })),
+    pathTo: (change, timing) => {
+      const targetName = changeName(change, timing);
+      return edges.find((path) =>
+        path.segments.slice(-1).some((segment) => changeName(segment.change, segment.timing) === targetName),
+      );
     },
   };
 }
 
-export function arrowName(arrow: { readonly from: string; readonly to: string }): string {
-  return `${arrow.from} → ${arrow.to}`;
+export function transitionName(transition: { readonly from: string; readonly to: string }): string {
+  return `${transition.from} → ${transition.to}`;
 }
 
-export function describeArrow(arrow: Crossed): string {
-  return `${arrowName(arrow)}${arrow.terms.length === 0 ? '' : ` [${arrow.terms.map(describeTerm).join(' and ')}]`}`;
+export function describeModelTransition(transition: TakenTransition): string {
+  return `${transitionName(transition)}${transition.clauses.length === 0 ? '' : ` [${transition.clauses.map(formatGuardClause).join(' and ')}]`}`;
 }
 
-interface Noted {
+interface AnnotatedTransition {
   readonly actions: readonly { readonly type?: string; readonly params?: unknown }[];
 }
 
 /** Every arrow of a machine, from its state nodes: `toJSON()` leaves those of `always` out. */
-export function arrowsOf(machine: Machine): Crossed[] {
-  const found: Crossed[] = [];
-  const visit = (node: Machine['root']): void => {
-    for (const way of [...[...node.transitions.values()].flat(), ...(node.always ?? [])]) {
-      if (way.target === undefined) continue;
-      const note = (way as unknown as Noted).actions.find((action) => action.type === 'crossed')?.params;
-      const [from, to] = [node.path.join('.'), (way.target[0]?.path ?? []).join('.')];
-      const crossed = note as Crossed | undefined;
-      if (crossed?.from !== from || crossed.to !== to)
+export function listTransitions(machine: KindMachine): TakenTransition[] {
+  const found: TakenTransition[] = [];
+  const visit = (node: KindMachine['root']): void => {
+    for (const definition of [...[...node.transitions.values()].flat(), ...(node.always ?? [])]) {
+      if (definition.target === undefined) continue;
+      const params = (definition as unknown as AnnotatedTransition).actions.find(
+        (action) => action.type === 'crossed',
+      )?.params;
+      const [from, to] = [node.path.join('.'), (definition.target[0]?.path ?? []).join('.')];
+      const annotation = params as TakenTransition | undefined;
+      if (annotation?.from !== from || annotation.to !== to)
         throw new Error(`the arrow ${from} → ${to} is not noted as such`);
       // The history tells arrows apart by their ends.
-      if (found.some((other) => arrowName(other) === arrowName(crossed)))
+      if (found.some((other) => transitionName(other) === transitionName(annotation)))
         throw new Error(`two arrows lead from ${from} to ${to}`);
-      found.push(crossed);
+      found.push(annotation);
     }
-    for (const child of Object.values(node.states)) visit(child as Machine['root']);
+    for (const child of Object.values(node.states)) visit(child as KindMachine['root']);
   };
   visit(machine.root);
   return found;
 }
 
 /** Where the machine can rest, on what facts, and the shortest way there. */
-interface Place {
+interface ReachableState {
   readonly state: string;
-  readonly facts: Facts;
-  readonly path: Path;
+  readonly input: MachineInput;
+  readonly path: ModelPath;
 }
 
-interface Observed {
+interface ObservedEvent {
   readonly type: 'OBSERVED';
-  readonly facts: Facts;
-  readonly change: Change;
-  readonly when: When;
+  readonly facts: MachineInput;
+  readonly change: InputChange;
+  readonly timing: FaultTiming;
 }
 
 interface Snapshot {
   readonly value: unknown;
-  readonly context: { readonly facts: Facts };
+  readonly context: { readonly facts: MachineInput };
 }
 
 /** By `xstate/graph`: events set one fact each, and only such as the cluster can be brought to. */
-function placesOf(kind: Kind, abilities: Abilities): Place[] {
-  const machine = compiled(kind);
-  const facts = initialFacts(kind, abilities);
-  const state = decideFrom(machine, 'Pending', facts).state;
-  const start = { state, facts };
+function findReachableStates(kind: KindDefinition, capabilities: FaultCapabilities): ReachableState[] {
+  const machine = getCompiledMachine(kind);
+  const input = initialInput(kind, capabilities);
+  const state = nextStateFrom(machine, 'Pending', input).state;
+  const start = { state, input };
   const paths = getShortestPaths(machine, {
-    fromState: machine.resolveState({ value: state, context: { facts } }),
-    events: (snapshot: Snapshot) => eventsFrom(kind, abilities, snapshot.context.facts),
-    serializeState: (snapshot: Snapshot) => JSON.stringify([snapshot.value, shapeOf(snapshot.context.facts)]),
-    serializeEvent: (event: Observed) => changeName(event.change, event.when),
-  } as never) as unknown as { state: Snapshot; steps: { event: Partial<Observed> }[] }[];
+    fromState: machine.resolveState({ value: state, context: { facts: input } }),
+    events: (snapshot: Snapshot) => eventsFrom(kind, capabilities, snapshot.context.facts),
+    serializeState: (snapshot: Snapshot) => JSON.stringify([snapshot.value, stateKey(snapshot.context.facts)]),
+    serializeEvent: (event: ObservedEvent) => changeName(event.change, event.timing),
+  } as never) as unknown as { state: Snapshot; steps: { event: Partial<ObservedEvent> }[] }[];
   return paths.map(({ state: reached, steps }) => {
-    let at = state;
-    const legs = steps.flatMap(({ event }): Leg[] => {
-      if (event.facts === undefined || event.change === undefined || event.when === undefined) return [];
-      const decision = decideFrom(machine, at, event.facts);
-      at = decision.state;
-      return [{ change: event.change, when: event.when, rests: at, crosses: decision.crossed }];
+    let current = state;
+    const segments = steps.flatMap(({ event }): PathSegment[] => {
+      if (event.facts === undefined || event.change === undefined || event.timing === undefined) return [];
+      const decision = nextStateFrom(machine, current, event.facts);
+      current = decision.state;
+      return [
+        { change: event.change, timing: event.timing, expectedState: current, transitions: decision.transitions },
+      ];
     });
-    return { state: at, facts: reached.context.facts, path: { start, legs } };
+    return { state: current, input: reached.context.facts, path: { start, segments } };
   });
 }
 
-function edgesFrom(kind: Kind, abilities: Abilities, { state, facts, path }: Place): Path[] {
-  return eventsFrom(kind, abilities, facts).map(({ change, when, facts: next }) => {
-    const { state: rests, crossed } = decideFrom(compiled(kind), state, next);
-    return { start: path.start, legs: [...path.legs, { change, when, rests, crosses: crossed }] };
+function edgesFrom(
+  kind: KindDefinition,
+  capabilities: FaultCapabilities,
+  { state, input, path }: ReachableState,
+): ModelPath[] {
+  return eventsFrom(kind, capabilities, input).map(({ change, timing, facts: next }) => {
+    const { state: expectedState, transitions } = nextStateFrom(getCompiledMachine(kind), state, next);
+    return { start: path.start, segments: [...path.segments, { change, timing, expectedState, transitions }] };
   });
 }
 
-function initialFacts(kind: Kind, abilities: Abilities): Facts {
-  const of = (names: readonly string[]) =>
-    Object.fromEntries(names.map((name) => [name, fact(abilities.initial(name))]));
-  return { lifecycle: 'live', steps: of(kind.stepNames), deletion: of(deletionSteps) as Facts['deletion'] };
+function initialInput(kind: KindDefinition, capabilities: FaultCapabilities): MachineInput {
+  const statusesFor = (names: readonly string[]) =>
+    Object.fromEntries(names.map((name) => [name, createStepStatus(capabilities.initialProgress(name))]));
+  return {
+    lifecycle: 'live',
+    steps: statusesFor(kind.stepNames),
+    deletion: statusesFor(deletionSteps) as MachineInput['deletion'],
+  };
 }
 
-function shapeOf({ lifecycle, steps, deletion, failure }: Facts): unknown {
+function stateKey({ lifecycle, steps, deletion, failure }: MachineInput): unknown {
   return [
     lifecycle,
     failure !== undefined,
-    ...[...Object.values(steps), ...Object.values(deletion)].map(({ is, message }) => [is, message]),
+    ...[...Object.values(steps), ...Object.values(deletion)].map(({ health: progress, message }) => [
+      progress,
+      message,
+    ]),
   ];
 }
 
@@ -190,185 +214,232 @@ function shapeOf({ lifecycle, steps, deletion, failure }: Facts): unknown {
  * badly in every way the world knows, and one that was done may be undone: with that a path ends, for what follows it
  * is the repair. Deletion goes the same way, once everything is there that has to go.
  */
-function eventsFrom(kind: Kind, abilities: Abilities, facts: Facts): Observed[] {
-  const observed = (change: Change, when: When = 'before'): Observed => ({
+function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input: MachineInput): ObservedEvent[] {
+  const toEvent = (change: InputChange, timing: FaultTiming = 'before'): ObservedEvent => ({
     type: 'OBSERVED',
-    facts: changed(facts, change, when),
+    facts: applyChange(input, change, timing),
     change,
-    when,
+    timing,
   });
-  const stepwise = (
+  const stepEvents = (
     names: readonly string[],
-    whole: number,
-    make: (step: string, is: Progress) => StepChange,
-  ): Observed[] => {
-    const is = (name: string): Progress => progressOf(facts, name);
-    const open = names.findIndex((name) => is(name) !== 'done');
-    if (names.some((name) => isUndone(facts, name))) return [];
-    const turn = open < 0 ? [] : names.slice(open, open + 1);
-    const isHeld = turn.every((name) => is(name) === abilities.initial(name));
+    revertibleCount: number,
+    toChange: (step: string, progress: StepProgress) => StepChange,
+  ): ObservedEvent[] => {
+    const currentProgress = (name: string): StepProgress => progressOf(input, name);
+    const firstIncomplete = names.findIndex((name) => currentProgress(name) !== 'done');
+    if (names.some((name) => isReverted(input, name))) return [];
+    const currentSteps = firstIncomplete < 0 ? [] : names.slice(firstIncomplete, firstIncomplete + 1);
+    const isAtBlocker = currentSteps.every((name) => currentProgress(name) === capabilities.initialProgress(name));
     return [
-      ...turn.flatMap((name) => [
-        observed(make(name, 'done')),
-        ...(isHeld ? progresses : [])
-          .filter((next) => next !== 'done' && next !== is(name))
-          .map((next) => make(name, next))
-          .filter((change) => abilities.obstacle(change, 'before') === undefined)
-          .map((change) => observed(change)),
+      ...currentSteps.flatMap((name) => [
+        toEvent(toChange(name, 'done')),
+        ...(isAtBlocker ? stepProgressValues : [])
+          .filter((next) => next !== 'done' && next !== currentProgress(name))
+          .map((next) => toChange(name, next))
+          .filter((change) => capabilities.unsupportedReason(change, 'before') === undefined)
+          .map((change) => toEvent(change)),
       ]),
-      ...(isHeld ? names.slice(0, open < 0 ? whole : open) : []).flatMap((name) =>
-        progresses
+      ...(isAtBlocker ? names.slice(0, firstIncomplete < 0 ? revertibleCount : firstIncomplete) : []).flatMap((name) =>
+        stepProgressValues
           .filter((next) => next !== 'done')
-          .map((next) => make(name, next))
-          .filter((change) => abilities.obstacle(change, 'after') === undefined)
-          .map((change) => observed(change, 'after')),
+          .map((next) => toChange(name, next))
+          .filter((change) => capabilities.unsupportedReason(change, 'after') === undefined)
+          .map((change) => toEvent(change, 'after')),
       ),
     ];
   };
-  const isWhole = kind.stepNames.every((name) => progressOf(facts, name) === 'done');
-  const isIll = illness(facts) !== undefined;
-  const isAsHeld = kind.stepNames.every((name) => ['done', abilities.initial(name)].includes(progressOf(facts, name)));
-  switch (facts.lifecycle) {
+  const allStepsDone = kind.stepNames.every((name) => progressOf(input, name) === 'done');
+  const isUnhealthy = firstUnhealthyStep(input) !== undefined;
+  const hasNoStepFault = kind.stepNames.every((name) =>
+    ['done', capabilities.initialProgress(name)].includes(progressOf(input, name)),
+  );
+  switch (input.lifecycle) {
     case 'live':
-      if (isIll && !kind.stepNames.some((name) => isUndone(facts, name)))
+      if (isUnhealthy && !kind.stepNames.some((name) => isReverted(input, name)))
         return [
-          observed({ fact: 'health', is: 'well' }),
-          ...stepwise(kind.stepNames, kind.stepNames.length, (step, is) => ({ fact: 'step', step, is })),
-          ...lifecycleChanges(facts).map((to) => observed(to)),
+          toEvent({ field: 'health', value: 'well' }),
+          ...stepEvents(kind.stepNames, kind.stepNames.length, (step, progress) => ({
+            field: 'step',
+            step,
+            value: progress,
+          })),
+          ...lifecycleChanges(input).map((to) => toEvent(to)),
         ];
       return [
-        ...(isWhole ? [observed({ fact: 'health', is: 'ill' })] : []),
-        ...stepwise(kind.stepNames, kind.stepNames.length, (step, is) => ({ fact: 'step', step, is })),
-        ...(isAsHeld && !kind.stepNames.some((name) => isUndone(facts, name)) ? lifecycleChanges(facts) : []).map(
-          (change) => observed(change),
-        ),
+        ...(allStepsDone ? [toEvent({ field: 'health', value: 'ill' })] : []),
+        ...stepEvents(kind.stepNames, kind.stepNames.length, (step, progress) => ({
+          field: 'step',
+          step,
+          value: progress,
+        })),
+        ...(hasNoStepFault && !kind.stepNames.some((name) => isReverted(input, name))
+          ? lifecycleChanges(input)
+          : []
+        ).map((change) => toEvent(change)),
       ];
     case 'paused':
-      return lifecycleChanges(facts).map((change) => observed(change));
+      return lifecycleChanges(input).map((change) => toEvent(change));
     case 'deleting':
       // With its last step the resource is gone.
-      return isWhole
-        ? stepwise(deletionSteps, 0, (step, is) => ({ fact: 'deletion', step: step as DeletionStep, is }))
+      return allStepsDone
+        ? stepEvents(deletionSteps, 0, (step, progress) => ({
+            field: 'deletion',
+            step: step as DeletionStep,
+            value: progress,
+          }))
         : [];
   }
 }
 
-function lifecycleChanges(facts: Facts): Change[] {
-  return lifecycles.filter((is) => is !== facts.lifecycle).map((is) => ({ fact: 'lifecycle', is }));
+function lifecycleChanges(input: MachineInput): InputChange[] {
+  return lifecyclePhases
+    .filter((lifecycle) => lifecycle !== input.lifecycle)
+    .map((lifecycle) => ({ field: 'lifecycle', value: lifecycle }));
 }
 
-function progressOf(facts: Facts, step: string): Progress {
-  return (facts.steps[step] ?? facts.deletion[step as DeletionStep]).is;
+function progressOf(input: MachineInput, step: string): StepProgress {
+  return (input.steps[step] ?? input.deletion[step as DeletionStep]).health;
 }
 
-const undone = 'was done and is no more';
+const revertedMarker = 'was done and is no more';
 
-function isUndone(facts: Facts, step: string): boolean {
-  return (facts.steps[step] ?? facts.deletion[step as DeletionStep]).message === undone;
+function isReverted(input: MachineInput, step: string): boolean {
+  return (input.steps[step] ?? input.deletion[step as DeletionStep]).message === revertedMarker;
 }
 
-function changed(facts: Facts, change: Change, when: When): Facts {
-  switch (change.fact) {
+function applyChange(input: MachineInput, change: InputChange, timing: FaultTiming): MachineInput {
+  switch (change.field) {
     case 'lifecycle':
-      return { ...facts, lifecycle: change.is };
+      return { ...input, lifecycle: change.value };
     case 'step':
       return {
-        ...facts,
-        steps: { ...facts.steps, [change.step]: fact(change.is, when === 'after' ? undone : change.is) },
+        ...input,
+        steps: {
+          ...input.steps,
+          [change.step]: createStepStatus(change.value, timing === 'after' ? revertedMarker : change.value),
+        },
       };
     case 'deletion':
       return {
-        ...facts,
-        deletion: { ...facts.deletion, [change.step]: fact(change.is, when === 'after' ? undone : change.is) },
+        ...input,
+        deletion: {
+          ...input.deletion,
+          [change.step]: createStepStatus(change.value, timing === 'after' ? revertedMarker : change.value),
+        },
       };
     case 'health': {
-      const failure = { ...fact('done', 'ill'), healthy: false };
-      return { ...facts, failure: change.is === 'ill' ? failure : undefined };
+      const failure = { ...createStepStatus('done', 'ill'), healthy: false };
+      return { ...input, failure: change.value === 'ill' ? failure : undefined };
     }
     case 'stored':
-      return facts;
+      return input;
   }
 }
 
 /** Few paths that together have everything that all of them have: always the one with most news, the shortest of these. */
-function cover(candidates: readonly Path[]): Path[] {
-  const open = candidates.map((path) => ({ path, has: new Set(path.legs.flatMap(newsIn)) }));
-  const chosen: Path[] = [];
+function selectCoveringPaths(candidates: readonly ModelPath[]): ModelPath[] {
+  const remaining = candidates.map((path) => ({ path, uncoveredItems: new Set(path.segments.flatMap(coverageItems)) }));
+  const chosen: ModelPath[] = [];
   for (;;) {
-    const [best] = open.sort((a, b) => b.has.size - a.has.size || a.path.legs.length - b.path.legs.length);
-    if (best === undefined || best.has.size === 0) return chosen;
-    const had = [...best.has];
+    const [best] = remaining.sort(
+      (a, b) => b.uncoveredItems.size - a.uncoveredItems.size || a.path.segments.length - b.path.segments.length,
+    );
+    if (best === undefined || best.uncoveredItems.size === 0) return chosen;
+    const coveredItems = [...best.uncoveredItems];
     chosen.push(best.path);
-    for (const { has } of open) for (const name of had) has.delete(name);
+    for (const { uncoveredItems } of remaining) for (const name of coveredItems) uncoveredItems.delete(name);
   }
 }
 
-function newsIn({ change, when, crosses }: Leg): string[] {
-  return [changeName(change, when), ...crosses.filter((arrow) => detour(change, arrow) === undefined).map(arrowName)];
+function coverageItems({ change, timing, transitions }: PathSegment): string[] {
+  return [
+    changeName(change, timing),
+    ...transitions.filter((transition) => alternativeTransition(change, transition) === undefined).map(transitionName),
+  ];
 }
 
 /** The arrow that may be followed instead: what another resource holds back is mostly ill for a moment before. */
-export function detour(change: Change, { from, to }: Crossed): string | undefined {
-  return change.is === 'blocked' && from === 'Ready' ? arrowName({ from: 'Degraded', to }) : undefined;
+export function alternativeTransition(change: InputChange, { from, to }: TakenTransition): string | undefined {
+  return change.value === 'blocked' && from === 'Ready' ? transitionName({ from: 'Degraded', to }) : undefined;
 }
 
-function changeName(change: Change, when: When): string {
-  return `${'step' in change ? `${when}: ${change.step}` : change.fact} becomes ${change.is}`;
+function changeName(change: InputChange, timing: FaultTiming): string {
+  return `${'step' in change ? `${timing}: ${change.step}` : change.field} becomes ${change.value}`;
 }
 
 /** The shortest path to facts on which the arrow is the first that a machine stored in its source follows. */
-function restoring(kind: Kind, arrow: Crossed, places: readonly Place[]): Path | undefined {
-  const machine = compiled(kind);
-  const from = leafOf(machine, arrow.from);
-  for (const place of places.toSorted((a, b) => a.path.legs.length - b.path.legs.length)) {
-    const { state, crossed } = decideFrom(machine, from, place.facts);
-    if (crossed[0] === undefined || arrowName(crossed[0]) !== arrowName(arrow)) continue;
-    const last: Leg = { change: { fact: 'stored', is: from }, when: 'after', rests: state, crosses: crossed };
-    return { start: place.path.start, legs: [...place.path.legs, last] };
+function findRestorePath(
+  kind: KindDefinition,
+  transition: TakenTransition,
+  reachable: readonly ReachableState[],
+): ModelPath | undefined {
+  const machine = getCompiledMachine(kind);
+  const from = initialLeafOf(machine, transition.from);
+  for (const origin of reachable.toSorted((a, b) => a.path.segments.length - b.path.segments.length)) {
+    const { state, transitions } = nextStateFrom(machine, from, origin.input);
+    if (transitions[0] === undefined || transitionName(transitions[0]) !== transitionName(transition)) continue;
+    const last: PathSegment = {
+      change: { field: 'stored', value: from },
+      timing: 'after',
+      expectedState: state,
+      transitions,
+    };
+    return { start: origin.path.start, segments: [...origin.path.segments, last] };
   }
   return undefined;
 }
 
-function leafOf(machine: Machine, path: string): string {
+function initialLeafOf(machine: KindMachine, path: string): string {
   let node = machine.root;
-  for (const name of path.split('.')) node = (node.states as Record<string, Machine['root']>)[name] ?? node;
+  for (const name of path.split('.')) node = (node.states as Record<string, KindMachine['root']>)[name] ?? node;
   while (node.type === 'compound') node = (node.initial.target[0] ?? node) as typeof node;
   return node.path.join('.');
 }
 
-function whyMissing(
-  kind: Kind,
-  arrow: Crossed,
-  arrows: readonly Crossed[],
-  places: readonly Place[],
-  abilities: Abilities,
+function explainUncovered(
+  kind: KindDefinition,
+  transition: TakenTransition,
+  transitions: readonly TakenTransition[],
+  reachable: readonly ReachableState[],
+  capabilities: FaultCapabilities,
 ): string {
-  const isRestedIn = places.some(
-    ({ state, facts }) =>
-      (state === arrow.from || state.startsWith(`${arrow.from}.`)) && eventsFrom(kind, abilities, facts).length > 0,
+  const isStableState = reachable.some(
+    ({ state, input }) =>
+      (state === transition.from || state.startsWith(`${transition.from}.`)) &&
+      eventsFrom(kind, capabilities, input).length > 0,
   );
-  const hindered = (terms: readonly Term[], when: When): string =>
-    terms.map((term) => ('step' in term ? neverUndone(abilities, term.step, when) : neverIs(term))).join('; ');
-  if (isRestedIn || restoring(kind, arrow, places) === undefined) return hindered(arrow.terms, 'after');
-  const onward = arrows.find(({ from, terms }) => from === arrow.from && terms.every(({ name }) => name === 'done'));
-  if (onward === undefined) return `nothing rests in ${arrow.from}: the resource is gone as it gets there`;
-  if (onward.terms.length === 0) return `nothing rests in ${arrow.from}: there is nothing to wait for`;
-  return `nothing rests in ${arrow.from}: ${hindered(onward.terms, 'before')}`;
+  const explainClauses = (clauses: readonly GuardClause[], timing: FaultTiming): string =>
+    clauses
+      .map((clause) =>
+        'step' in clause ? explainStepClause(capabilities, clause.step, timing) : explainLifecycleClause(clause),
+      )
+      .join('; ');
+  if (isStableState || findRestorePath(kind, transition, reachable) === undefined)
+    return explainClauses(transition.clauses, 'after');
+  const forwardTransition = transitions.find(
+    ({ from, clauses }) => from === transition.from && clauses.every(({ name }) => name === 'done'),
+  );
+  if (forwardTransition === undefined)
+    return `nothing rests in ${transition.from}: the resource is gone as it gets there`;
+  if (forwardTransition.clauses.length === 0)
+    return `nothing rests in ${transition.from}: there is nothing to wait for`;
+  return `nothing rests in ${transition.from}: ${explainClauses(forwardTransition.clauses, 'before')}`;
 }
 
-function neverIs(term: Exclude<Term, { readonly step: string }>): string {
-  return term.name === 'not' && term.is === 'deleting'
+function explainLifecycleClause(clause: Exclude<GuardClause, { readonly step: string }>): string {
+  return clause.name === 'not' && clause.is === 'deleting'
     ? 'a deletion is never taken back'
-    : `nothing makes it ${describeTerm(term)}`;
+    : `nothing makes it ${formatGuardClause(clause)}`;
 }
 
-function neverUndone(abilities: Abilities, step: string, when: When): string {
+function explainStepClause(capabilities: FaultCapabilities, step: string, timing: FaultTiming): string {
   const isDeletion = (deletionSteps as readonly string[]).includes(step);
-  if (!isDeletion && when === 'before') return `nothing holds ${step} back`;
-  const reasons = progresses
-    .filter((is) => is !== 'done')
-    .map((is) => ({ fact: isDeletion ? 'deletion' : 'step', step, is }) as StepChange)
-    .map((change) => abilities.obstacle(change, when));
+  if (!isDeletion && timing === 'before') return `nothing holds ${step} back`;
+  const reasons = stepProgressValues
+    .filter((progress) => progress !== 'done')
+    .map((progress) => ({ field: isDeletion ? 'deletion' : 'step', step, value: progress }) as StepChange)
+    .map((change) => capabilities.unsupportedReason(change, timing));
   const [reason = `${step} can be undone, but not from there`] = reasons.includes(undefined) ? [] : reasons;
   return reason;
 }

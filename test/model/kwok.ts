@@ -1,48 +1,52 @@
 import type { KubeClient } from '../../src/kube/client.ts';
-import { Builtin, refOf, resourceName, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
+import { Builtin, refOf, qualifiedResourceName, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
-import { crdFor } from '../../src/machines/engine/documents/crd.ts';
-import { rulesFor } from '../../src/machines/engine/documents/rbac.ts';
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import { defaultSettings } from '../../src/machines/engine/settings.ts';
+import { buildCrd } from '../../src/machines/engine/documents/crd.ts';
+import { buildRbacRules } from '../../src/machines/engine/documents/rbac.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/settings.ts';
 import { Reflector } from '../../src/runtime/caches/reflector.ts';
 import { Store } from '../../src/runtime/caches/store.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/config.ts';
-import { loadDigest } from '../../src/runtime/digest.ts';
+import { loadDigestFunction } from '../../src/runtime/digest.ts';
 import { createOperator, type Operator } from '../../src/runtime/operator.ts';
 import { systemClock as clock, systemRandom as random } from '../../src/runtime/system.ts';
-import { silent } from '../support/cloud.ts';
+import { silentLogger } from '../support/cloud.ts';
 import type { RealCluster } from '../support/real-cluster.ts';
-import { hasLabels, type Cluster, type Component, type Fault } from './cluster.ts';
-import { goneIsFine } from './harm.ts';
+import { hasLabels, type ModelCluster, type ComponentSelector, type PodFault } from './cluster.ts';
+import { ignoreNotFound } from './harm.ts';
 
-const longestMs = 180_000;
+const timeoutMs = 180_000;
 
 /** The annotations of a Pod that the simulated nodes obey. */
-const knobs: Readonly<Record<Fault, string>> = { hang: 'hang', fail: 'fail', neverReady: 'never-ready' };
+const faultAnnotations: Readonly<Record<PodFault, string>> = { hang: 'hang', fail: 'fail', neverReady: 'never-ready' };
 
 /**
  * Opens clusters in namespaces of one real API server with controllers and simulated nodes, in real time. Each has an
  * operator of its own in this process, under the rights that its kinds ask for, which sees that namespace alone.
  */
-export async function onRealCluster(real: RealCluster): Promise<(kinds: readonly Kind[]) => Promise<Cluster>> {
+export async function realClusterOpener(
+  real: RealCluster,
+): Promise<(kinds: readonly KindDefinition[]) => Promise<ModelCluster>> {
   const admin = new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig: real.kubeconfig }), { clock });
-  const account = new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig: real.operatorKubeconfig }), { clock });
-  let opened = 0;
+  const operatorClient = new HttpKubeClient(await loadKubeConfig({ clock, kubeconfig: real.operatorKubeconfig }), {
+    clock,
+  });
+  let namespaceCount = 0;
   return async (kinds) => {
-    opened += 1;
-    const namespace = `model-${opened}`;
-    await install(admin, kinds);
+    namespaceCount += 1;
+    const namespace = `model-${namespaceCount}`;
+    await installKinds(admin, kinds);
     await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
-    const cluster = new NamespaceOfCluster(kinds, namespace, admin, account);
+    const cluster = new NamespacedCluster(kinds, namespace, admin, operatorClient);
     await cluster.open();
     return cluster;
   };
 }
 
 /** The CRDs of the kinds, and the operator's right to them; what is there already stays as it is. */
-async function install(admin: KubeClient, kinds: readonly Kind[]): Promise<void> {
+async function installKinds(admin: KubeClient, kinds: readonly KindDefinition[]): Promise<void> {
   const api = 'rbac.authorization.k8s.io';
   const type = (kind: string, plural: string): ResourceType => ({
     group: api,
@@ -55,12 +59,12 @@ async function install(admin: KubeClient, kinds: readonly Kind[]): Promise<void>
     const name = `test-model-${kind.type.plural}`;
     const metadata = { name };
     const apiVersion = `${api}/v1`;
-    await admin.apply(Builtin.CustomResourceDefinition, crdFor(kind));
+    await admin.apply(Builtin.CustomResourceDefinition, buildCrd(kind));
     await admin.apply(type('ClusterRole', 'clusterroles'), {
       apiVersion,
       kind: 'ClusterRole',
       metadata,
-      rules: Object.values(rulesFor([kind])).flat(),
+      rules: Object.values(buildRbacRules([kind])).flat(),
     });
     await admin.apply(type('ClusterRoleBinding', 'clusterrolebindings'), {
       apiVersion,
@@ -72,31 +76,31 @@ async function install(admin: KubeClient, kinds: readonly Kind[]): Promise<void>
   }
 }
 
-class NamespaceOfCluster implements Cluster {
-  readonly kinds: readonly Kind[];
+class NamespacedCluster implements ModelCluster {
+  readonly kinds: readonly KindDefinition[];
   readonly namespace: string;
-  readonly settings = defaultSettings;
+  readonly settings = defaultOperatorConfig;
   readonly client: KubeClient;
-  readonly passages: { kind: string; from: string; to: string }[] = [];
+  readonly transitions: { kind: string; from: string; to: string }[] = [];
   readonly #admin: KubeClient;
-  readonly #account: KubeClient;
+  readonly #operatorClient: KubeClient;
   readonly #stores = new Map<string, { readonly type: ResourceType; readonly store: Store }>();
-  readonly #watching = new AbortController();
-  readonly #faults: { readonly component: Component; readonly fault: Fault }[] = [];
-  readonly #running: Promise<void>[] = [];
-  #annotating: Promise<unknown> = Promise.resolve();
+  readonly #watchAbort = new AbortController();
+  readonly #faults: { readonly component: ComponentSelector; readonly fault: PodFault }[] = [];
+  readonly #reflectorRuns: Promise<void>[] = [];
+  #annotationQueue: Promise<unknown> = Promise.resolve();
   #operator: Operator | undefined;
   #digest: ((text: string) => string) | undefined;
 
-  constructor(kinds: readonly Kind[], namespace: string, admin: KubeClient, account: KubeClient) {
+  constructor(kinds: readonly KindDefinition[], namespace: string, admin: KubeClient, operatorClient: KubeClient) {
     this.kinds = kinds;
     this.namespace = namespace;
     this.#admin = admin;
-    this.#account = account;
-    this.client = this.#remembering(admin);
-    const children = kinds.flatMap((kind) => kind.children.map(({ type }) => type));
-    for (const type of [...kinds.map(({ type }) => type), ...children, Builtin.Pod, Builtin.StorageClass])
-      this.#stores.set(resourceName(type), { type, store: new Store() });
+    this.#operatorClient = operatorClient;
+    this.client = this.#withWriteThroughCache(admin);
+    const managedTypes = kinds.flatMap((kind) => kind.managedResources.map(({ type }) => type));
+    for (const type of [...kinds.map(({ type }) => type), ...managedTypes, Builtin.Pod, Builtin.StorageClass])
+      this.#stores.set(qualifiedResourceName(type), { type, store: new Store() });
   }
 
   /** Resolves when it can be used: the CRDs are served, the cache is full, Pods are admitted. */
@@ -105,20 +109,27 @@ class NamespaceOfCluster implements Cluster {
       const scope = type.namespaced ? { namespace: this.namespace } : {};
       return new Reflector({ client: this.#admin, clock, random, store, type, ...scope, onError: () => {} });
     });
-    for (const reflector of reflectors) this.#running.push(reflector.start(this.#watching.signal));
+    for (const reflector of reflectors) this.#reflectorRuns.push(reflector.start(this.#watchAbort.signal));
     // A CRD that is new answers NotFound for a moment; the reflector tries again.
     await Promise.all(reflectors.map((reflector) => reflector.synced));
     this.#stores.get('pods')?.store.onChange(({ new: pod }) => {
-      if (pod !== undefined) void this.#enforce(pod);
+      if (pod !== undefined) void this.#syncPodFault(pod);
     });
     const ready = Promise.withResolvers<void>();
-    const account = new Store();
-    account.onChange(() => ready.resolve());
-    const accounts = { namespace: this.namespace, fieldSelector: 'metadata.name=default', onError: () => {} };
+    const accountStore = new Store();
+    accountStore.onChange(() => ready.resolve());
+    const accountFilter = { namespace: this.namespace, fieldSelector: 'metadata.name=default', onError: () => {} };
     const watching = new AbortController();
     const type = Builtin.ServiceAccount;
-    const reflector = new Reflector({ client: this.#admin, clock, random, store: account, type, ...accounts });
-    this.#running.push(reflector.start(watching.signal));
+    const reflector = new Reflector({
+      client: this.#admin,
+      clock,
+      random,
+      store: accountStore,
+      type,
+      ...accountFilter,
+    });
+    this.#reflectorRuns.push(reflector.start(watching.signal));
     await ready.promise;
     watching.abort();
   }
@@ -142,40 +153,45 @@ class NamespaceOfCluster implements Cluster {
       .filter((object) => hasLabels(object, labels));
   }
 
-  async behave(component: Component, fault: Fault): Promise<() => Promise<void>> {
+  async injectPodFault(component: ComponentSelector, fault: PodFault): Promise<() => Promise<void>> {
     const entry = { component, fault };
     this.#faults.push(entry);
-    await this.#enforceAll(component);
+    await this.#syncComponentFaults(component);
     return async () => {
       this.#faults.splice(this.#faults.indexOf(entry), 1);
-      await this.#enforceAll(component);
+      await this.#syncComponentFaults(component);
     };
   }
 
-  async until(holds: () => boolean): Promise<boolean> {
+  async waitFor(predicate: () => boolean): Promise<boolean> {
     const { promise, resolve } = Promise.withResolvers<boolean>();
-    const look = (): void => {
-      if (holds()) resolve(true);
+    const check = (): void => {
+      if (predicate()) resolve(true);
     };
-    const ends = [...this.#stores.values()].map(({ store }) => store.onChange(() => setImmediate(look)));
+    const cleanups = [...this.#stores.values()].map(({ store }) => store.onChange(() => setImmediate(check)));
     // What depends on the time alone, such as a pause before another try, changes nothing in the cache.
-    const timer = setInterval(look, 250);
-    ends.push(
+    const timer = setInterval(check, 250);
+    cleanups.push(
       () => clearInterval(timer),
-      clock.after(longestMs, () => resolve(false)),
+      clock.after(timeoutMs, () => resolve(false)),
     );
-    look();
+    check();
     try {
       return await promise;
     } finally {
-      for (const end of ends) end();
+      for (const cleanup of cleanups) cleanup();
     }
   }
 
   async startOperator(): Promise<void> {
-    this.#digest ??= await loadDigest(this.#account, 'openstack-operator', random, this.#watching.signal);
+    this.#digest ??= await loadDigestFunction(
+      this.#operatorClient,
+      'openstack-operator',
+      random,
+      this.#watchAbort.signal,
+    );
     const operator = await createOperator({
-      client: this.#account,
+      client: this.#operatorClient,
       clock,
       random,
       kinds: this.kinds,
@@ -183,11 +199,11 @@ class NamespaceOfCluster implements Cluster {
       identity: this.namespace,
       ownNamespace: 'openstack-operator',
       namespace: this.namespace,
-      log: silent,
-      hooks: { passage: (kind, from, to) => void this.passages.push({ kind, from, to }) },
+      log: silentLogger,
+      hooks: { onTransition: (kind, from, to) => void this.transitions.push({ kind, from, to }) },
     });
     this.#operator = operator;
-    void operator.lead();
+    void operator.runAsLeader();
   }
 
   /** Resolves when the operator does nothing more, and the cache has all that it did. */
@@ -197,56 +213,56 @@ class NamespaceOfCluster implements Cluster {
     for (const { type, store } of this.#stores.values()) {
       if (!type.namespaced || type.isOptional === true) continue;
       const { items } = await this.#admin.list(type, { namespace: this.namespace });
-      for (const object of items) store.remember(object);
+      for (const object of items) store.upsert(object);
     }
   }
 
   async close(): Promise<void> {
     this.#operator?.kill();
-    this.#watching.abort();
-    await Promise.all(this.#running);
-    await goneIsFine(this.#admin.delete(Builtin.Namespace, { name: this.namespace }));
+    this.#watchAbort.abort();
+    await Promise.all(this.#reflectorRuns);
+    await ignoreNotFound(this.#admin.delete(Builtin.Namespace, { name: this.namespace }));
     // Nobody is left to take our finalizers away.
     for (const { type } of this.kinds) {
       for (const cr of this.list(type, {})) {
         const patch = { metadata: { finalizers: null } };
-        await goneIsFine(this.#admin.mergePatch(type, refOf(cr), patch));
+        await ignoreNotFound(this.#admin.mergePatch(type, refOf(cr), patch));
       }
     }
   }
 
   #store(type: ResourceType): Store {
-    const found = this.#stores.get(resourceName(type));
-    if (found === undefined) throw new Error(`${resourceName(type)} is not watched`);
+    const found = this.#stores.get(qualifiedResourceName(type));
+    if (found === undefined) throw new Error(`${qualifiedResourceName(type)} is not watched`);
     return found.store;
   }
 
-  async #enforceAll(component: Component): Promise<void> {
+  async #syncComponentFaults(component: ComponentSelector): Promise<void> {
     const prefix = `${component[Label.instance]}-${component[Label.component]}.sim/`;
-    const asked = this.#faults.findLast((one) => isSame(one.component, component))?.fault;
-    const annotations = annotationsFor(asked, prefix);
+    const activeFault = this.#faults.findLast((entry) => isSameComponent(entry.component, component))?.fault;
+    const annotations = annotationsFor(activeFault, prefix);
     const annotate = () =>
       this.#admin.mergePatch(Builtin.Namespace, { name: this.namespace }, { metadata: { annotations } });
-    this.#annotating = this.#annotating.then(annotate);
-    await this.#annotating;
+    this.#annotationQueue = this.#annotationQueue.then(annotate);
+    await this.#annotationQueue;
     // The nodes' policy hears of it a little later: what was made before then is seen to here, and as it appears.
-    for (const pod of this.list(Builtin.Pod, component)) await this.#enforce(pod);
+    for (const pod of this.list(Builtin.Pod, component)) await this.#syncPodFault(pod);
   }
 
-  async #enforce(pod: KubeObject): Promise<void> {
-    const asked = this.#faults.findLast(({ component }) => hasLabels(pod, component))?.fault;
-    const wanted = annotationsFor(asked, 'sim/');
+  async #syncPodFault(pod: KubeObject): Promise<void> {
+    const activeFault = this.#faults.findLast(({ component }) => hasLabels(pod, component))?.fault;
+    const desired = annotationsFor(activeFault, 'sim/');
     const { annotations = {} } = pod.metadata;
-    const isAsked = Object.entries(wanted).every(([name, value]) => (annotations[name] ?? null) === value);
-    if (isAsked || pod.metadata.deletionTimestamp !== undefined) return;
-    await goneIsFine(this.#admin.mergePatch(Builtin.Pod, refOf(pod), { metadata: { annotations: wanted } }));
+    const isUpToDate = Object.entries(desired).every(([name, value]) => (annotations[name] ?? null) === value);
+    if (isUpToDate || pod.metadata.deletionTimestamp !== undefined) return;
+    await ignoreNotFound(this.#admin.mergePatch(Builtin.Pod, refOf(pod), { metadata: { annotations: desired } }));
   }
 
   /** What is written is in the cache at once. */
-  #remembering(admin: KubeClient): KubeClient {
-    const remember = async <T extends KubeObject>(type: ResourceType, request: Promise<T>): Promise<T> => {
+  #withWriteThroughCache(admin: KubeClient): KubeClient {
+    const cacheResult = async <T extends KubeObject>(type: ResourceType, request: Promise<T>): Promise<T> => {
       const object = await request;
-      this.#stores.get(resourceName(type))?.store.remember(object);
+      this.#stores.get(qualifiedResourceName(type))?.store.upsert(object);
       return object;
     };
     return {
@@ -254,20 +270,23 @@ class NamespaceOfCluster implements Cluster {
       list: (...args) => admin.list(...args),
       watch: (...args) => admin.watch(...args),
       delete: (...args) => admin.delete(...args),
-      create: (type, ...rest) => remember(type, admin.create(type, ...rest)),
-      apply: (type, ...rest) => remember(type, admin.apply(type, ...rest)),
-      replace: (type, ...rest) => remember(type, admin.replace(type, ...rest)),
-      mergePatch: (type, ...rest) => remember(type, admin.mergePatch(type, ...rest)),
+      create: (type, ...rest) => cacheResult(type, admin.create(type, ...rest)),
+      apply: (type, ...rest) => cacheResult(type, admin.apply(type, ...rest)),
+      replace: (type, ...rest) => cacheResult(type, admin.replace(type, ...rest)),
+      mergePatch: (type, ...rest) => cacheResult(type, admin.mergePatch(type, ...rest)),
     };
   }
 }
 
-function annotationsFor(fault: Fault | undefined, prefix: string): Record<string, string | null> {
+function annotationsFor(fault: PodFault | undefined, prefix: string): Record<string, string | null> {
   return Object.fromEntries(
-    Object.entries(knobs).map(([name, knob]) => [`${prefix}${knob}`, name === fault ? 'true' : null]),
+    Object.entries(faultAnnotations).map(([name, annotation]) => [
+      `${prefix}${annotation}`,
+      name === fault ? 'true' : null,
+    ]),
   );
 }
 
-function isSame(a: Component, b: Component): boolean {
+function isSameComponent(a: ComponentSelector, b: ComponentSelector): boolean {
   return a[Label.instance] === b[Label.instance] && a[Label.component] === b[Label.component];
 }

@@ -1,92 +1,97 @@
 import { Builtin } from '../../src/kube/object.ts';
-import type { Child } from '../../src/machines/engine/child.ts';
-import { learn, type Ledger } from '../../src/machines/engine/ledger.ts';
-import type { Progress } from '../../src/machines/engine/machine/facts.ts';
-import { selectorFor } from '../../src/machines/engine/ownership.ts';
-import { GROUP } from '../../src/machines/engine/resource.ts';
-import type { Fault } from './cluster.ts';
-import type { StepChange, When } from './graph.ts';
-import type { Site, Undo } from './harm.ts';
-import { barrenScope } from './observed.ts';
-import { crFor, kindOf } from './specs.ts';
+import type { ManagedResource } from '../../src/machines/engine/child.ts';
+import { applyPatch, type Checkpoint } from '../../src/machines/engine/ledger.ts';
+import type { StepProgress } from '../../src/machines/engine/machine/facts.ts';
+import { selectorLabels } from '../../src/machines/engine/ownership.ts';
+import { API_GROUP } from '../../src/machines/engine/resource.ts';
+import type { PodFault } from './cluster.ts';
+import type { StepChange, FaultTiming } from './graph.ts';
+import type { FaultTarget, UndoFault } from './harm.ts';
+import { emptyRenderContext } from './observed.ts';
+import { buildCustomResource, kindOfManagedResource } from './specs.ts';
 
 /** One way to bring a change about, and to take it back. */
-export interface Means {
+export interface InjectableFault {
   readonly change: StepChange;
-  readonly when: When;
+  readonly timing: FaultTiming;
   /** What is done and to what, for the report. */
-  readonly says: string;
-  begin(site: Site): Promise<Begun>;
+  readonly description: string;
+  inject(target: FaultTarget): Promise<ActiveFault>;
 }
 
-export interface Begun {
-  readonly undo: Undo;
+export interface ActiveFault {
+  readonly undo: UndoFault;
   /** False where the operator repairs it at once, so that only the arrows are seen. */
-  readonly rests: boolean;
+  readonly isPersistent: boolean;
   /** True where what held the step back until now would hide it, and ends with it. */
-  readonly alone?: boolean;
+  readonly releasesBlocker?: boolean;
 }
 
 /** What holds a step back from the beginning, so that the machine rests in the state before it. */
-export interface Hold {
-  readonly gives: Progress;
+export interface StepBlocker {
+  readonly progress: StepProgress;
   /** What the resource has to say from its creation on. */
   readonly spec?: object;
-  begin(site: Site): Promise<Undo>;
+  inject(target: FaultTarget): Promise<UndoFault>;
 }
 
-export function lasting(undo: Undo): Begun {
-  return { undo, rests: true };
+export function persistentFault(undo: UndoFault): ActiveFault {
+  return { undo, isPersistent: true };
 }
 
 /** What the operator repairs by itself. */
-export const passing: Begun = { undo: () => Promise.resolve(), rests: false };
+export const transientFault: ActiveFault = { undo: () => Promise.resolve(), isPersistent: false };
 
-export const workloads: readonly string[] = [Builtin.Deployment.kind, Builtin.StatefulSet.kind];
+export const workloadKinds: readonly string[] = [Builtin.Deployment.kind, Builtin.StatefulSet.kind];
 
-export function isWorkload(child: Child<unknown>): boolean {
-  return child.verb === 'apply' && workloads.includes(child.type.kind);
+export function isWorkload(resource: ManagedResource<unknown>): boolean {
+  return resource.verb === 'apply' && workloadKinds.includes(resource.type.kind);
 }
 
 /** Whether the child is a resource of ours, which has children of its own. */
-export function isResource(child: Child<unknown>): boolean {
-  return child.type.group === GROUP;
+export function isCustomResource(resource: ManagedResource<unknown>): boolean {
+  return resource.type.group === API_GROUP;
 }
 
 /** How the Pods of a child neither fail nor get anywhere; undefined where it has none. */
-export function stallOf(child: Child<unknown>): Fault | undefined {
-  return child.verb === 'run' ? 'hang' : isWorkload(child) || isResource(child) ? 'neverReady' : undefined;
+export function stallingFaultFor(resource: ManagedResource<unknown>): PodFault | undefined {
+  return resource.verb === 'run'
+    ? 'hang'
+    : isWorkload(resource) || isCustomResource(resource)
+      ? 'neverReady'
+      : undefined;
 }
 
 /** Makes the Pods of a child of a resource behave badly; of one that is a resource itself, those of its first workload. */
-export function afflict(
-  { cluster, kind, name }: Pick<Site, 'cluster' | 'kind' | 'name'>,
-  child: Child<unknown>,
-  fault: Fault,
-): Promise<Undo> {
-  const made = kindOf(child, cluster.kinds);
-  if (made === undefined) return cluster.behave(selectorFor({ kind: kind.declaration.kind, name }, child.id), fault);
-  const workload = made.children.find(isWorkload);
-  if (workload === undefined) throw new Error(`${made.declaration.kind} has no Pods`);
-  const own = {
-    kind: made.declaration.kind,
-    name: child.nameIn(barrenScope(kind, crFor(kind, cluster.namespace, name))),
+export function injectResourcePodFault(
+  { cluster, kind, name }: Pick<FaultTarget, 'cluster' | 'kind' | 'name'>,
+  resource: ManagedResource<unknown>,
+  fault: PodFault,
+): Promise<UndoFault> {
+  const nestedKind = kindOfManagedResource(resource, cluster.kinds);
+  if (nestedKind === undefined)
+    return cluster.injectPodFault(selectorLabels({ kind: kind.declaration.kind, name }, resource.id), fault);
+  const workload = nestedKind.managedResources.find(isWorkload);
+  if (workload === undefined) throw new Error(`${nestedKind.declaration.kind} has no Pods`);
+  const nestedOwner = {
+    kind: nestedKind.declaration.kind,
+    name: resource.name(emptyRenderContext(kind, buildCustomResource(kind, cluster.namespace, name))),
   };
-  return cluster.behave(selectorFor(own, workload.id), fault);
+  return cluster.injectPodFault(selectorLabels(nestedOwner, workload.id), fault);
 }
 
 /** `Job 'db-sync'`: a child by its id. */
-export function at(child: Child<unknown>): string {
-  return `${child.type.kind} '${child.id}'`;
+export function describeManagedResource(resource: ManagedResource<unknown>): string {
+  return `${resource.type.kind} '${resource.id}'`;
 }
 
 /** As if the child had never been complete. */
-export function without(ledger: Ledger, child: Child<unknown>): Ledger {
-  return learn(ledger, { jobs: { [child.id]: undefined }, completed: { [child.id]: undefined } });
+export function withoutCheckpointEntry(checkpoint: Checkpoint, resource: ManagedResource<unknown>): Checkpoint {
+  return applyPatch(checkpoint, { jobs: { [resource.id]: undefined }, completed: { [resource.id]: undefined } });
 }
 
 /** As if its Job had run for something else. */
-export function falsified(ledger: Ledger, child: Child<unknown>): Ledger {
-  const key = Object.keys(ledger.jobs[child.id] ?? {}).map((term) => [term, 'something else']);
-  return learn(ledger, { jobs: { [child.id]: Object.fromEntries(key) as Record<string, string> } });
+export function withStaleJobInputs(checkpoint: Checkpoint, resource: ManagedResource<unknown>): Checkpoint {
+  const inputs = Object.keys(checkpoint.jobs[resource.id] ?? {}).map((input) => [input, 'something else']);
+  return applyPatch(checkpoint, { jobs: { [resource.id]: Object.fromEntries(inputs) as Record<string, string> } });
 }

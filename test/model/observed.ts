@@ -1,125 +1,138 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import { emptyLedger, readLedger } from '../../src/machines/engine/ledger.ts';
-import { observe, scopeFor, type View } from '../../src/machines/engine/observe.ts';
-import type { Resource } from '../../src/machines/engine/resource.ts';
-import { childName, type Lookup, type Scope } from '../../src/machines/engine/scope.ts';
-import { defaultSettings } from '../../src/machines/engine/settings.ts';
-import { storedLedger, storedStatus } from '../../src/machines/engine/status/stored.ts';
-import type { World } from '../../src/machines/engine/world.ts';
-import { slimmer } from '../../src/runtime/caches/slim.ts';
-import { parse } from '../../src/runtime/loop/world.ts';
-import type { Cluster } from './cluster.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import { emptyCheckpoint, readCheckpoint } from '../../src/machines/engine/ledger.ts';
+import { observeCustomResource, createRenderContext, type ObservedState } from '../../src/machines/engine/observe.ts';
+import type { CustomResource } from '../../src/machines/engine/resource.ts';
+import { managedResourceName, type CacheReader, type RenderContext } from '../../src/machines/engine/scope.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/settings.ts';
+import { readStatusCheckpoint, readStoredStatus } from '../../src/machines/engine/status/stored.ts';
+import type { ClusterSnapshot } from '../../src/machines/engine/world.ts';
+import { cacheTransform } from '../../src/runtime/caches/slim.ts';
+import { parseCustomResource } from '../../src/runtime/loop/world.ts';
+import type { ModelCluster } from './cluster.ts';
 
 /** The facts as they are now, read from the cluster itself: whether the operator has seen them yet is another question. */
-export function observed(cluster: Cluster, kind: Kind, cr: KubeObject): View {
-  return observe(kind, parsed(kind, cr), worldOf(cluster, kind, cr));
+export function observeLiveCluster(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject): ObservedState {
+  return observeCustomResource(kind, parseResourceOrThrow(kind, cr), snapshotOf(cluster, kind, cr));
 }
 
 /** What the children of a resource are asked with. */
-export function scopeOf(cluster: Cluster, kind: Kind, cr: KubeObject): Scope<unknown> {
-  const world = worldOf(cluster, kind, cr);
-  return scopeFor(kind, parsed(kind, cr), world, world.ledger);
+export function liveRenderContext(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject): RenderContext<unknown> {
+  const snapshot = snapshotOf(cluster, kind, cr);
+  return createRenderContext(kind, parseResourceOrThrow(kind, cr), snapshot, snapshot.checkpoint);
 }
 
 /** The same where there is nothing yet: enough to learn names. */
-export function barrenScope(kind: Kind, cr: KubeObject): Scope<unknown> {
-  const world: World = {
+export function emptyRenderContext(kind: KindDefinition, cr: KubeObject): RenderContext<unknown> {
+  const snapshot: ClusterSnapshot = {
     lookup: {
       get: () => undefined,
-      isUnread: () => false,
+      isExistenceUnknown: () => false,
       namespacePods: () => [],
       isServed: () => true,
       nodesRunning: () => [],
-      refusal: () => undefined,
-      labelled: () => [],
+      diagnosis: () => undefined,
+      listLabeled: () => [],
       podsOfDependents: () => [],
       pods: () => [],
     },
-    settings: defaultSettings,
+    settings: defaultOperatorConfig,
     now: 0,
     digest: (text) => text,
-    ledger: emptyLedger,
-    stored: undefined,
-    ran: () => [],
+    checkpoint: emptyCheckpoint,
+    statusCheckpoint: undefined,
+    deployedImages: () => [],
     attempts: {},
     kinds: [],
     referrer: undefined,
     dependents: () => [],
     namespaceTerminating: false,
-    definitionTerminating: false,
-    peer: () => undefined,
+    crdTerminating: false,
+    getCustomResource: () => undefined,
   };
-  return scopeFor(kind, parsed(kind, cr), world, emptyLedger);
+  return createRenderContext(kind, parseResourceOrThrow(kind, cr), snapshot, emptyCheckpoint);
 }
 
 /** Throws where the kind refuses the spec. */
-export function parsed(kind: Kind, cr: KubeObject): Resource<unknown> {
-  const resource = parse(kind, cr);
+export function parseResourceOrThrow(kind: KindDefinition, cr: KubeObject): CustomResource<unknown> {
+  const resource = parseCustomResource(kind, cr);
   if (typeof resource === 'string') throw new Error(`${cr.kind}/${cr.metadata.name}: ${resource}`);
   return resource;
 }
 
-function worldOf(cluster: Cluster, kind: Kind, cr: KubeObject): World {
-  const stored = storedStatus(cr)?.machine;
+function snapshotOf(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject): ClusterSnapshot {
+  const stored = readStoredStatus(cr)?.machine;
   return {
-    lookup: lookupOf(cluster, kind, cr),
+    lookup: cacheReaderFor(cluster, kind, cr),
     settings: cluster.settings,
     now: cluster.now(),
     digest: (text) => cluster.digest(text),
-    ledger: readLedger(keeperOf(cluster, kind, cr)?.metadata.annotations?.[Annotation.record], stored?.checkpoint),
-    stored: stored === undefined ? undefined : readLedger(undefined, stored.checkpoint),
-    ran: (object) => Object.values(storedLedger(object)?.completed ?? {}),
+    checkpoint: readCheckpoint(
+      getCheckpointSecret(cluster, kind, cr)?.metadata.annotations?.[Annotation.record],
+      stored?.checkpoint,
+    ),
+    statusCheckpoint: stored === undefined ? undefined : readCheckpoint(undefined, stored.checkpoint),
+    deployedImages: (object) => Object.values(readStatusCheckpoint(object)?.completed ?? {}),
     attempts: stored?.attempts ?? {},
     kinds: cluster.kinds,
-    referrer: referrerOf(cluster, kind, cr),
+    referrer: findReferrer(cluster, kind, cr),
     dependents: () => [],
     namespaceTerminating: false,
-    definitionTerminating: false,
-    peer: (name, peer) => {
+    crdTerminating: false,
+    getCustomResource: (name, dependencyName) => {
       const type = cluster.kinds.find((candidate) => candidate.declaration.kind === name)?.type;
-      return type === undefined ? undefined : cluster.get(type, peer);
+      return type === undefined ? undefined : cluster.get(type, dependencyName);
     },
   };
 }
 
 /** The object whose annotation keeps the record. */
-export function keeperOf(cluster: Cluster, kind: Kind, cr: KubeObject): KubeObject | undefined {
-  const { recordOn } = kind.plan;
-  return recordOn === undefined ? undefined : cluster.get(Builtin.Secret, childName(cr.metadata, recordOn));
+export function getCheckpointSecret(
+  cluster: ModelCluster,
+  kind: KindDefinition,
+  cr: KubeObject,
+): KubeObject | undefined {
+  const { checkpointSecret } = kind.plan;
+  return checkpointSecret === undefined
+    ? undefined
+    : cluster.get(Builtin.Secret, managedResourceName(cr.metadata, checkpointSecret));
 }
 
 /** As the operator's caches are: our objects by their label, others only where a child names them. */
-function lookupOf(cluster: Cluster, kind: Kind, cr: KubeObject): Lookup {
-  const slim = slimmer((text) => cluster.digest(text));
-  const foreign = kind.children.flatMap((child) => child.foreign?.(barrenScope(kind, cr)) ?? []);
+function cacheReaderFor(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject): CacheReader {
+  const transform = cacheTransform((text) => cluster.digest(text));
+  const externalRefs = kind.managedResources.flatMap(
+    (resource) => resource.watches?.(emptyRenderContext(kind, cr)) ?? [],
+  );
   return {
     get: (type, ref) => {
       const found = cluster.get(type, ref.name);
-      const isNamed = foreign.some((other) => other.type === type && other.ref.name === ref.name);
-      const isSeen = isNamed || found?.metadata.labels?.[Label.managedBy] === MANAGED_BY;
-      return found === undefined || !isSeen ? undefined : slim(type)(found);
+      const isWatched = externalRefs.some((other) => other.type === type && other.ref.name === ref.name);
+      const isCached = isWatched || found?.metadata.labels?.[Label.managedBy] === MANAGED_BY;
+      return found === undefined || !isCached ? undefined : transform(type)(found);
     },
-    isUnread: () => false,
+    isExistenceUnknown: () => false,
     namespacePods: () => [],
     isServed: () => true,
     nodesRunning: () => [],
-    refusal: () => undefined,
+    diagnosis: () => undefined,
     podsOfDependents: () => [],
-    labelled: (type) =>
+    listLabeled: (type) =>
       cluster
         .list(type, { [Label.name]: kind.declaration.kind.toLowerCase(), [Label.instance]: cr.metadata.name })
-        .map(slim(type)),
-    pods: (_, labels) => cluster.list(Builtin.Pod, labels).map(slim(Builtin.Pod)),
+        .map(transform(type)),
+    pods: (_, labels) => cluster.list(Builtin.Pod, labels).map(transform(Builtin.Pod)),
   };
 }
 
-function referrerOf(cluster: Cluster, kind: Kind, cr: KubeObject): World['referrer'] {
-  for (const user of cluster.kinds) {
-    for (const use of Object.values(user.plan.uses ?? {})) {
-      if (use.kind !== kind.declaration.kind) continue;
-      const found = cluster.list(user.type, {}).find((other) => use.ref(parsed(user, other).spec) === cr.metadata.name);
+function findReferrer(cluster: ModelCluster, kind: KindDefinition, cr: KubeObject): ClusterSnapshot['referrer'] {
+  for (const dependentKind of cluster.kinds) {
+    for (const dependency of Object.values(dependentKind.plan.dependencies ?? {})) {
+      if (dependency.kind !== kind.declaration.kind) continue;
+      const found = cluster
+        .list(dependentKind.type, {})
+        .find((other) => dependency.ref(parseResourceOrThrow(dependentKind, other).spec) === cr.metadata.name);
       if (found !== undefined)
         return {
           kind: found.kind,

@@ -1,21 +1,21 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { startRealCluster, stopRealCluster } from '../support/real-cluster.ts';
 import { byTier } from '../support/tier.ts';
-import { onRealCluster } from './kwok.ts';
+import { realClusterOpener } from './kwok.ts';
 import type { ModelOptions } from './report.ts';
-import { assertModelPasses, kindNamed } from './suite.ts';
+import { assertModelPasses, getKindByName } from './suite.ts';
 
 const clusterName = 'test-model';
 let real: ModelOptions['open'];
 
 beforeAll(async () => {
-  real = await onRealCluster(startRealCluster(clusterName, { nodes: 3 }));
+  real = await realClusterOpener(startRealCluster(clusterName, { nodes: 3 }));
 });
 
 afterAll(() => stopRealCluster(clusterName));
 
 describe('the operator follows the paths of the state machine on a real API server', () => {
   it.each(byTier({ gate: ['Keystone'], nightly: ['MariaDB', 'Keystone'] }))('%s', (name) =>
-    assertModelPasses(kindNamed(name), { real, arrowsOnly: true, every: byTier({ gate: 12, nightly: 1 }) }),
+    assertModelPasses(getKindByName(name), { real, arrowsOnly: true, every: byTier({ gate: 12, nightly: 1 }) }),
   );
 });

@@ -1,33 +1,53 @@
 import type { KubeObject } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import { decide } from '../../src/machines/engine/machine/decide.ts';
-import { deletionSteps, illness, type Progress } from '../../src/machines/engine/machine/facts.ts';
-import type { Crossed } from '../../src/machines/engine/machine/machine.ts';
-import type { View } from '../../src/machines/engine/observe.ts';
-import { isOfOutage } from '../../src/machines/engine/status/status.ts';
-import { storedStatus } from '../../src/machines/engine/status/stored.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import { nextState } from '../../src/machines/engine/machine/decide.ts';
+import { deletionSteps, firstUnhealthyStep, type StepProgress } from '../../src/machines/engine/machine/facts.ts';
+import type { TakenTransition } from '../../src/machines/engine/machine/machine.ts';
+import type { ObservedState } from '../../src/machines/engine/observe.ts';
+import { isOutageTransition } from '../../src/machines/engine/status/status.ts';
+import { readStoredStatus } from '../../src/machines/engine/status/stored.ts';
 import { isReady } from '../support/cloud.ts';
-import type { Cluster } from './cluster.ts';
-import { isSame, type Disturbances } from './disturbances.ts';
-import { arrowName, detour, type Change, type Leg, type Path, type When } from './graph.ts';
-import { backupOf, goneIsFine, liveChild, putStateBack, type Site, type Undo } from './harm.ts';
-import { afflict, isResource, isWorkload, type Means } from './means.ts';
-import { observed } from './observed.ts';
-import { crFor, hasDeletionPolicy, merged, nameFor, peersOf } from './specs.ts';
+import type { ModelCluster } from './cluster.ts';
+import { isSameStepChange, type FaultCatalog } from './disturbances.ts';
+import {
+  transitionName,
+  alternativeTransition,
+  type InputChange,
+  type PathSegment,
+  type ModelPath,
+  type FaultTiming,
+} from './graph.ts';
+import {
+  toBackupManifest,
+  ignoreNotFound,
+  getLiveObject,
+  restoreStoredState,
+  type FaultTarget,
+  type UndoFault,
+} from './harm.ts';
+import { injectResourcePodFault, isCustomResource, isWorkload, type InjectableFault } from './means.ts';
+import { observeLiveCluster } from './observed.ts';
+import {
+  buildCustomResource,
+  hasDeletionPolicy,
+  mergeSpecs,
+  testResourceName,
+  defaultDependenciesOf,
+} from './specs.ts';
 
-export interface Replay {
-  readonly path: Path;
+export interface ReplayResult {
+  readonly path: ModelPath;
   /** Arrows that the operator followed, by name. */
-  readonly seen: ReadonlySet<string>;
-  readonly used: readonly Means[];
+  readonly takenTransitions: ReadonlySet<string>;
+  readonly injectedFaults: readonly InjectableFault[];
   /** What was wrong; undefined when all went as the machine says. */
   readonly failure: string | undefined;
 }
 
-export interface Subject {
-  readonly kind: Kind;
-  readonly disturbances: Disturbances;
+export interface ReplaySubject {
+  readonly kind: KindDefinition;
+  readonly faultCatalog: FaultCatalog;
   /** What its resource says besides. */
   readonly spec: object;
 }
@@ -36,259 +56,292 @@ export interface Subject {
  * Walks one path in a fresh cluster. After each event the machine has to rest where `decide` says for the facts of the
  * cluster, which have to be those of the path; at the end everything is left in peace and has to come to a good end.
  */
-export async function replay(subject: Subject, path: Path, cluster: Cluster, favourite?: Means): Promise<Replay> {
-  const walk = new Walk(subject, cluster, favourite);
+export async function replayPath(
+  subject: ReplaySubject,
+  path: ModelPath,
+  cluster: ModelCluster,
+  preferredFault?: InjectableFault,
+): Promise<ReplayResult> {
+  const replayer = new PathReplayer(subject, cluster, preferredFault);
   let failure: string | undefined;
   try {
-    await walk.begin(path);
-    for (const leg of path.legs) await walk.follow(leg);
-    await walk.leaveInPeace();
+    await replayer.setUp(path);
+    for (const segment of path.segments) await replayer.replaySegment(segment);
+    await replayer.removeFaultsAndConverge();
   } catch (error) {
-    failure = `${walk.story.join(', then ')}: ${error instanceof Error ? error.message : String(error)}`;
+    failure = `${replayer.log.join(', then ')}: ${error instanceof Error ? error.message : String(error)}`;
   }
   await cluster.close();
-  return { path, seen: new Set(walk.passed(0)), used: walk.used, failure };
+  return {
+    path,
+    takenTransitions: new Set(replayer.transitionsSince(0)),
+    injectedFaults: replayer.injectedFaults,
+    failure,
+  };
 }
 
-class Walk {
-  readonly story: string[] = [];
-  readonly used: Means[] = [];
-  readonly #subject: Subject;
-  readonly #site: Site;
-  readonly #favourite: Means | undefined;
+class PathReplayer {
+  readonly log: string[] = [];
+  readonly injectedFaults: InjectableFault[] = [];
+  readonly #subject: ReplaySubject;
+  readonly #target: FaultTarget;
+  readonly #preferredFault: InjectableFault | undefined;
   /** What is to be taken back, by step, the latest last. */
-  readonly #open = new Map<string, Undo[]>();
+  readonly #undoByStep = new Map<string, UndoFault[]>();
 
-  constructor(subject: Subject, cluster: Cluster, favourite: Means | undefined) {
+  constructor(subject: ReplaySubject, cluster: ModelCluster, preferredFault: InjectableFault | undefined) {
     this.#subject = subject;
-    this.#favourite = favourite;
-    this.#site = { cluster, kind: subject.kind, name: nameFor(subject.kind), backups: new Map() };
+    this.#preferredFault = preferredFault;
+    this.#target = { cluster, kind: subject.kind, name: testResourceName(subject.kind), backups: new Map() };
   }
 
   /** The arrows followed since the `from`-th. */
-  passed(from: number): string[] {
-    const { cluster, kind } = this.#site;
-    return cluster.passages
+  transitionsSince(from: number): string[] {
+    const { cluster, kind } = this.#target;
+    return cluster.transitions
       .slice(from)
-      .filter((passage) => passage.kind === kind.declaration.kind)
-      .map(arrowName);
+      .filter((transition) => transition.kind === kind.declaration.kind)
+      .map(transitionName);
   }
 
   /** What it uses is Ready; it exists, and every step is held back. */
-  async begin(path: Path): Promise<void> {
-    const { cluster, kind, name } = this.#site;
-    const { disturbances } = this.#subject;
-    this.story.push('brought up');
+  async setUp(path: ModelPath): Promise<void> {
+    const { cluster, kind, name } = this.#target;
+    const { faultCatalog } = this.#subject;
+    this.log.push('brought up');
     await cluster.startOperator();
-    await this.#bringUp(kind);
-    for (const step of kind.stepNames) await this.#hold(step);
-    const endsByStep = path.legs.some((leg) => leg.change.fact === 'deletion');
-    const policy = endsByStep && hasDeletionPolicy(kind) ? { deletionPolicy: 'Delete' } : {};
+    await this.#createDependencies(kind);
+    for (const step of kind.stepNames) await this.#blockStep(step);
+    const hasDeletionSteps = path.segments.some((segment) => segment.change.field === 'deletion');
+    const policy = hasDeletionSteps && hasDeletionPolicy(kind) ? { deletionPolicy: 'Delete' } : {};
     const spec = kind.stepNames
-      .map((step) => disturbances.hold(step)?.spec ?? {})
-      .reduce(merged, { ...this.#subject.spec, ...policy });
+      .map((step) => faultCatalog.blockerFor(step)?.spec ?? {})
+      .reduce(mergeSpecs, { ...this.#subject.spec, ...policy });
     await cluster.client.create(
       kind.type,
-      crFor(kind, cluster.namespace, name, spec as Readonly<Record<string, unknown>>),
+      buildCustomResource(kind, cluster.namespace, name, spec as Readonly<Record<string, unknown>>),
     );
     const { state } = path.start;
-    const first = kind.stepNames.find((step) => disturbances.initial(step) !== 'done');
-    const stands = (view: View) => first === undefined || view.facts.steps[first]?.is === disturbances.initial(first);
-    await this.#until(`rests in ${state}`, () => this.#restsIn(state, stands));
+    const firstBlocked = kind.stepNames.find((step) => faultCatalog.initialProgress(step) !== 'done');
+    const isBlocked = (observedState: ObservedState) =>
+      firstBlocked === undefined ||
+      observedState.machineInput.steps[firstBlocked]?.health === faultCatalog.initialProgress(firstBlocked);
+    await this.#waitFor(`rests in ${state}`, () => this.#isSettledIn(state, isBlocked));
   }
 
-  async follow({ change, when, rests, crosses }: Leg): Promise<void> {
-    const { cluster, kind } = this.#site;
-    this.story.push(describeChange(change));
-    const before = cluster.passages.length;
-    const isAmong = (names: readonly string[], arrow: Crossed): boolean =>
-      names.includes(arrowName(arrow)) || names.includes(detour(change, arrow) ?? '');
-    const isAtRest = await this.#make(change, when);
-    const hasCrossed = () => {
-      const passed = this.passed(before);
-      return crosses.every((arrow) => isAmong(passed, arrow));
+  async replaySegment({ change, timing, expectedState, transitions }: PathSegment): Promise<void> {
+    const { cluster, kind } = this.#target;
+    this.log.push(describeChange(change));
+    const before = cluster.transitions.length;
+    const includesTransition = (names: readonly string[], transition: TakenTransition): boolean =>
+      names.includes(transitionName(transition)) || names.includes(alternativeTransition(change, transition) ?? '');
+    const isPersistent = await this.#applyChange(change, timing);
+    const hasTakenTransitions = () => {
+      const taken = this.transitionsSince(before);
+      return transitions.every((transition) => includesTransition(taken, transition));
     };
-    const wanted = `rests in ${rests}, by ${crosses.map(arrowName).join(', ') || 'no arrow'}`;
-    if (!isAtRest) await this.#until(wanted, hasCrossed);
-    else if (rests === `Deleting.${deletionSteps.at(-1)}`)
-      await this.#until(wanted, () => hasCrossed() && this.#cr() === undefined);
+    const expectation = `rests in ${expectedState}, by ${transitions.map(transitionName).join(', ') || 'no arrow'}`;
+    if (!isPersistent) await this.#waitFor(expectation, hasTakenTransitions);
+    else if (expectedState === `Deleting.${deletionSteps.at(-1)}`)
+      await this.#waitFor(expectation, () => hasTakenTransitions() && this.#cr() === undefined);
     else {
-      await this.#until(wanted, () => hasCrossed() && this.#restsIn(rests, (view) => isTrue(view, change)));
-      const history = storedStatus(this.#cr() ?? crFor(kind, '', ''))?.machine.history.map(arrowName) ?? [];
-      const unsaid = crosses.filter((arrow) => !isOfOutage(arrow) && !isAmong(history, arrow));
-      if (unsaid.length > 0)
-        throw new Error(`status.machine.history does not tell of ${unsaid.map(arrowName).join(', ')}`);
+      await this.#waitFor(
+        expectation,
+        () =>
+          hasTakenTransitions() &&
+          this.#isSettledIn(expectedState, (observedState) => hasTakenEffect(observedState, change)),
+      );
+      const history =
+        readStoredStatus(this.#cr() ?? buildCustomResource(kind, '', ''))?.machine.history.map(transitionName) ?? [];
+      const unrecorded = transitions.filter(
+        (transition) => !isOutageTransition(transition) && !includesTransition(history, transition),
+      );
+      if (unrecorded.length > 0)
+        throw new Error(`status.machine.history does not tell of ${unrecorded.map(transitionName).join(', ')}`);
     }
   }
 
   /** Nothing holds it any more: it comes up whole, or it goes, with its data or without. */
-  async leaveInPeace(): Promise<void> {
-    const { cluster, kind, name } = this.#site;
-    this.story.push('left in peace');
+  async removeFaultsAndConverge(): Promise<void> {
+    const { cluster, kind, name } = this.#target;
+    this.log.push('left in peace');
     const cr = this.#cr();
-    for (const undo of [...this.#open.values()].flat().toReversed()) await undo();
-    this.#open.clear();
+    for (const undo of [...this.#undoByStep.values()].flat().toReversed()) await undo();
+    this.#undoByStep.clear();
     if (cr === undefined || cr.metadata.deletionTimestamp !== undefined) {
-      await this.#until('is gone', () => this.#cr() === undefined);
+      await this.#waitFor('is gone', () => this.#cr() === undefined);
       if (cr !== undefined) this.#checkData(cr);
       return;
     }
     const ref = { namespace: cluster.namespace, name };
     const annotations = { [Annotation.paused]: null };
     await cluster.client.mergePatch(kind.type, ref, { metadata: { annotations } });
-    const isWhole = (view: View) =>
-      Object.values(view.facts.steps).every(({ is, healthy }) => is === 'done' && healthy);
-    await this.#until('is Ready', () => isReady(this.#cr()) && this.#restsIn('Ready', isWhole));
+    const isHealthy = (observedState: ObservedState) =>
+      Object.values(observedState.machineInput.steps).every(({ health, healthy }) => health === 'done' && healthy);
+    await this.#waitFor('is Ready', () => isReady(this.#cr()) && this.#isSettledIn('Ready', isHealthy));
   }
 
   /** `Retain` leaves what holds data, `Delete` nothing of it. */
   #checkData(cr: KubeObject): void {
-    const { cluster } = this.#site;
-    const goes = (cr['spec'] as { deletionPolicy?: string } | undefined)?.deletionPolicy === 'Delete';
-    for (const [id, backup] of this.#site.backups) {
-      const child = this.#subject.kind.children.find((one) => one.id === id);
-      if (child?.holds !== 'data' || child.verb === 'require') continue;
-      const isThere = cluster.get(child.type, backup.metadata.name) !== undefined;
-      if (isThere === goes)
-        throw new Error(`${backup.kind}/${backup.metadata.name} is ${isThere ? 'still there' : 'gone'}`);
+    const { cluster } = this.#target;
+    const shouldDelete = (cr['spec'] as { deletionPolicy?: string } | undefined)?.deletionPolicy === 'Delete';
+    for (const [id, backup] of this.#target.backups) {
+      const resource = this.#subject.kind.managedResources.find((candidate) => candidate.id === id);
+      if (resource?.holds !== 'data' || resource.verb === 'require') continue;
+      const exists = cluster.get(resource.type, backup.metadata.name) !== undefined;
+      if (exists === shouldDelete)
+        throw new Error(`${backup.kind}/${backup.metadata.name} is ${exists ? 'still there' : 'gone'}`);
     }
   }
 
   /** Makes the change real; true where it lasts. */
-  async #make(change: Change, when: When): Promise<boolean> {
-    const { cluster, kind, name } = this.#site;
+  async #applyChange(change: InputChange, timing: FaultTiming): Promise<boolean> {
+    const { cluster, kind, name } = this.#target;
     const ref = { namespace: cluster.namespace, name };
-    switch (change.fact) {
+    switch (change.field) {
       case 'lifecycle':
-        if (change.is === 'deleting') {
-          this.#keepBackups();
-          for (const step of deletionSteps) await this.#hold(step);
+        if (change.value === 'deleting') {
+          this.#takeBackups();
+          for (const step of deletionSteps) await this.#blockStep(step);
           await cluster.client.delete(kind.type, ref);
         } else {
-          const annotations = { [Annotation.paused]: change.is === 'paused' ? 'true' : null };
+          const annotations = { [Annotation.paused]: change.value === 'paused' ? 'true' : null };
           await cluster.client.mergePatch(kind.type, ref, { metadata: { annotations } });
         }
         return true;
       case 'health':
-        if (change.is === 'well') await this.#release('health');
-        else this.#toUndo('health', await afflict(this.#site, afflicted(kind), 'neverReady'));
+        if (change.value === 'well') await this.#releaseStep('health');
+        else
+          this.#registerUndo(
+            'health',
+            await injectResourcePodFault(this.#target, firstResourceWithPods(kind), 'neverReady'),
+          );
         return true;
       case 'stored':
-        await putStateBack(this.#site, change.is);
+        await restoreStoredState(this.#target, change.value);
         return true;
       case 'step':
       case 'deletion': {
-        if (change.is === 'done') {
-          await this.#release(change.step);
+        if (change.value === 'done') {
+          await this.#releaseStep(change.step);
           return true;
         }
-        const fitting = this.#subject.disturbances.means.filter(
-          (one) => one.when === when && isSame(one.change, change),
+        const candidates = this.#subject.faultCatalog.faults.filter(
+          (candidate) => candidate.timing === timing && isSameStepChange(candidate.change, change),
         );
-        const means = fitting.find((one) => one === this.#favourite) ?? fitting[0];
-        if (means === undefined) throw new Error('nothing can bring this about');
-        this.story.push(`because ${means.says}`);
-        this.used.push(means);
-        const { undo, rests, alone = false } = await means.begin(this.#site);
-        if (alone) await this.#release(change.step);
-        this.#toUndo(change.step, undo);
-        return rests;
+        const fault = candidates.find((candidate) => candidate === this.#preferredFault) ?? candidates[0];
+        if (fault === undefined) throw new Error('nothing can bring this about');
+        this.log.push(`because ${fault.description}`);
+        this.injectedFaults.push(fault);
+        const { undo, isPersistent, releasesBlocker = false } = await fault.inject(this.#target);
+        if (releasesBlocker) await this.#releaseStep(change.step);
+        this.#registerUndo(change.step, undo);
+        return isPersistent;
       }
     }
   }
 
-  #keepBackups(): void {
-    for (const child of this.#subject.kind.children) {
-      const live = child.verb === 'require' ? undefined : liveChild(this.#site, child);
+  #takeBackups(): void {
+    for (const resource of this.#subject.kind.managedResources) {
+      const live = resource.verb === 'require' ? undefined : getLiveObject(this.#target, resource);
       if (live?.metadata.annotations?.[Annotation.owner] !== undefined)
-        this.#site.backups.set(child.id, backupOf(live));
+        this.#target.backups.set(resource.id, toBackupManifest(live));
     }
   }
 
-  async #hold(step: string): Promise<void> {
-    const hold = this.#subject.disturbances.hold(step);
-    if (hold !== undefined) this.#toUndo(step, await hold.begin(this.#site));
+  async #blockStep(step: string): Promise<void> {
+    const blocker = this.#subject.faultCatalog.blockerFor(step);
+    if (blocker !== undefined) this.#registerUndo(step, await blocker.inject(this.#target));
   }
 
-  async #release(step: string): Promise<void> {
-    for (const undo of (this.#open.get(step) ?? []).toReversed()) await undo();
-    this.#open.delete(step);
+  async #releaseStep(step: string): Promise<void> {
+    for (const undo of (this.#undoByStep.get(step) ?? []).toReversed()) await undo();
+    this.#undoByStep.delete(step);
   }
 
-  #toUndo(step: string, undo: Undo): void {
-    this.#open.set(step, [...(this.#open.get(step) ?? []), undo]);
+  #registerUndo(step: string, undo: UndoFault): void {
+    this.#undoByStep.set(step, [...(this.#undoByStep.get(step) ?? []), undo]);
   }
 
-  async #bringUp(kind: Kind): Promise<void> {
-    const { cluster } = this.#site;
-    for (const peer of peersOf(kind, cluster.kinds)) {
-      await this.#bringUp(peer.kind);
-      await goneIsFine(cluster.client.apply(peer.kind.type, crFor(peer.kind, cluster.namespace, peer.name)));
-      const at = `${peer.kind.declaration.kind}/${peer.name}`;
-      await this.#until(`finds ${at} Ready`, () => isReady(cluster.get(peer.kind.type, peer.name)));
+  async #createDependencies(kind: KindDefinition): Promise<void> {
+    const { cluster } = this.#target;
+    for (const dependency of defaultDependenciesOf(kind, cluster.kinds)) {
+      await this.#createDependencies(dependency.kind);
+      await ignoreNotFound(
+        cluster.client.apply(
+          dependency.kind.type,
+          buildCustomResource(dependency.kind, cluster.namespace, dependency.name),
+        ),
+      );
+      const label = `${dependency.kind.declaration.kind}/${dependency.name}`;
+      await this.#waitFor(`finds ${label} Ready`, () => isReady(cluster.get(dependency.kind.type, dependency.name)));
     }
   }
 
   #cr(): KubeObject | undefined {
-    return this.#site.cluster.get(this.#subject.kind.type, this.#site.name);
+    return this.#target.cluster.get(this.#subject.kind.type, this.#target.name);
   }
 
   /** In that state by the status, and by the facts too. */
-  #restsIn(state: string, holds: (view: View) => boolean): boolean {
-    const { cluster, kind } = this.#site;
+  #isSettledIn(state: string, predicate: (observedState: ObservedState) => boolean): boolean {
+    const { cluster, kind } = this.#target;
     const cr = this.#cr();
-    const position = cr === undefined ? undefined : storedStatus(cr)?.machine;
-    if (cr === undefined || position?.state !== state) return false;
-    const view = observed(cluster, kind, cr);
-    return holds(view) && decide(kind, position, view.facts).state === state;
+    const persisted = cr === undefined ? undefined : readStoredStatus(cr)?.machine;
+    if (cr === undefined || persisted?.state !== state) return false;
+    const observedState = observeLiveCluster(cluster, kind, cr);
+    return predicate(observedState) && nextState(kind, persisted, observedState.machineInput).state === state;
   }
 
-  async #until(wanted: string, holds: () => boolean): Promise<void> {
-    if (await this.#site.cluster.until(holds)) return;
+  async #waitFor(expectation: string, predicate: () => boolean): Promise<void> {
+    if (await this.#target.cluster.waitFor(predicate)) return;
     const cr = this.#cr();
-    if (cr === undefined) throw new Error(`it never ${wanted}: it is gone`);
-    const { facts } = observed(this.#site.cluster, this.#subject.kind, cr);
-    const { state, waitingFor } = storedStatus(cr) ?? { state: 'no state' };
-    const said = Object.entries({ ...facts.steps, ...(facts.lifecycle === 'deleting' ? facts.deletion : {}) });
+    if (cr === undefined) throw new Error(`it never ${expectation}: it is gone`);
+    const { machineInput } = observeLiveCluster(this.#target.cluster, this.#subject.kind, cr);
+    const { state, waitingFor } = readStoredStatus(cr) ?? { state: 'no state' };
+    const steps = Object.entries({
+      ...machineInput.steps,
+      ...(machineInput.lifecycle === 'deleting' ? machineInput.deletion : {}),
+    });
     throw new Error(
-      `it never ${wanted}: it is ${facts.lifecycle} in ${state}, waiting for: ${waitingFor ?? 'nothing'}; ` +
-        said.map(([step, { is }]) => `${step} ${is}`).join(', '),
+      `it never ${expectation}: it is ${machineInput.lifecycle} in ${state}, waiting for: ${waitingFor ?? 'nothing'}; ` +
+        steps.map(([step, { health }]) => `${step} ${health}`).join(', '),
     );
   }
 }
 
 /** The first child whose Pods can be made not to answer. */
-function afflicted(kind: Kind) {
-  const child = kind.children.find((one) => isWorkload(one) || isResource(one));
-  if (child === undefined) throw new Error(`${kind.declaration.kind} has no Pods`);
-  return child;
+function firstResourceWithPods(kind: KindDefinition) {
+  const resource = kind.managedResources.find((candidate) => isWorkload(candidate) || isCustomResource(candidate));
+  if (resource === undefined) throw new Error(`${kind.declaration.kind} has no Pods`);
+  return resource;
 }
 
-function isTrue({ facts }: View, change: Change): boolean {
-  const is = (found: { readonly is: Progress } | undefined): boolean => 'step' in change && found?.is === change.is;
-  switch (change.fact) {
+function hasTakenEffect({ machineInput }: ObservedState, change: InputChange): boolean {
+  const hasProgress = (found: { readonly health: StepProgress } | undefined): boolean =>
+    'step' in change && found?.health === change.value;
+  switch (change.field) {
     case 'lifecycle':
-      return facts.lifecycle === change.is;
+      return machineInput.lifecycle === change.value;
     case 'health':
-      return (illness(facts) === undefined) === (change.is === 'well');
+      return (firstUnhealthyStep(machineInput) === undefined) === (change.value === 'well');
     case 'step':
-      return is(facts.steps[change.step]);
+      return hasProgress(machineInput.steps[change.step]);
     case 'deletion':
-      return is(facts.deletion[change.step]);
+      return hasProgress(machineInput.deletion[change.step]);
     case 'stored':
       return true;
   }
 }
 
-export function describeChange(change: Change): string {
-  switch (change.fact) {
+export function describeChange(change: InputChange): string {
+  switch (change.field) {
     case 'lifecycle':
     case 'health':
-      return `it becomes ${change.is}`;
+      return `it becomes ${change.value}`;
     case 'stored':
-      return `a status is put back that says ${change.is}`;
+      return `a status is put back that says ${change.value}`;
     case 'step':
     case 'deletion':
-      return `${change.step} becomes ${change.is}`;
+      return `${change.step} becomes ${change.value}`;
   }
 }

@@ -1,45 +1,45 @@
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import type { Crossed } from '../../src/machines/engine/machine/machine.ts';
-import type { Cluster } from './cluster.ts';
-import { disturbancesOf } from './disturbances.ts';
-import { arrowName, describeArrow, modelOf, type Path } from './graph.ts';
-import type { Means } from './means.ts';
-import { replay, type Replay } from './replay.ts';
-import { kindOf, peersOf, referrerOf } from './specs.ts';
-import { reviewedUnreachable } from './unreachable.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import type { TakenTransition } from '../../src/machines/engine/machine/machine.ts';
+import type { ModelCluster } from './cluster.ts';
+import { buildFaultCatalog } from './disturbances.ts';
+import { transitionName, describeModelTransition, buildPathModel, type ModelPath } from './graph.ts';
+import type { InjectableFault } from './means.ts';
+import { replayPath, type ReplayResult } from './replay.ts';
+import { kindOfManagedResource, defaultDependenciesOf, defineReferrerKind } from './specs.ts';
+import { reviewedUnreachableTransitions } from './unreachable.ts';
 
 export interface ModelReport {
   readonly kind: string;
   readonly paths: number;
   readonly events: number;
-  readonly arrows: number;
+  readonly transitions: number;
   /** Arrows that a change of the facts led to. */
   readonly covered: number;
   /** Arrows that only a status put back led to, and those that nothing leads to; each with the reason. */
-  readonly restored: readonly string[];
+  readonly restoredOnly: readonly string[];
   readonly unreachable: readonly string[];
   /** Transitions that were not taken and are not in the reviewed list, and stale entries of that list. */
   readonly coverageErrors: readonly string[];
   readonly failures: readonly string[];
   /** Arrows, as `from>to`, that a change of the facts led to, and those that only a status put back did. */
-  readonly walked: { readonly byFacts: readonly string[]; readonly restored: readonly string[] };
+  readonly coverage: { readonly byFacts: readonly string[]; readonly restored: readonly string[] };
   /** Ways to disturb it: how many were used, of how many. */
-  readonly means: { readonly used: number; readonly all: number };
+  readonly faults: { readonly used: number; readonly all: number };
   /** What the world cannot do to it, and why. */
-  readonly impossible: readonly string[];
+  readonly unsupportedFaults: readonly string[];
 }
 
-interface Route {
-  readonly path: Path;
-  readonly favourite?: Means;
+interface ReplayPlan {
+  readonly path: ModelPath;
+  readonly preferredFault?: InjectableFault;
 }
 
 export interface ModelOptions {
   /** All kinds that exist; those that the kind uses are found among them. */
-  readonly kinds: readonly Kind[];
-  readonly open: (kinds: readonly Kind[]) => Promise<Cluster>;
+  readonly kinds: readonly KindDefinition[];
+  readonly open: (kinds: readonly KindDefinition[]) => Promise<ModelCluster>;
   /** How many paths are walked at a time, each in a cluster of its own; 1 by default. */
-  readonly atATime?: number;
+  readonly concurrency?: number;
   /** Every arrow and every change of a fact, but not every way to bring a change about: for kinds that build on many. */
   readonly arrowsOnly?: boolean;
   /** What its resource says besides. */
@@ -54,89 +54,97 @@ export interface ModelOptions {
  * Walks a kind's machine through a cluster: every arrow, every change of a fact and every means of making one, each at
  * least once. Needs nothing but the declaration.
  */
-export async function testModel(kind: Kind, options: ModelOptions): Promise<ModelReport> {
-  const { kinds, open, atATime = 1, arrowsOnly = false, spec = {}, every = 1 } = options;
-  const { unreachable = reviewedUnreachable[kind.declaration.kind] ?? [] } = options;
-  const involved = [...closure(kind, kinds), referrerOf(kind)];
-  const disturbances = disturbancesOf(kind, kinds);
-  const model = modelOf(kind, disturbances);
-  const subject = { kind, disturbances, spec };
-  const replays: Replay[] = [];
-  const skipped: Path[] = [];
-  const walk = async (routes: readonly Route[]): Promise<void> => {
-    skipped.push(...routes.filter((_, index) => index % every !== 0).map(({ path }) => path));
-    const rest = routes.filter((_, index) => index % every === 0).values();
-    const walkSome = async (): Promise<void> => {
-      for (const { path, favourite } of rest)
-        replays.push(await replay(subject, path, await open(involved), favourite));
+export async function runModelTest(kind: KindDefinition, options: ModelOptions): Promise<ModelReport> {
+  const { kinds, open, concurrency = 1, arrowsOnly = false, spec = {}, every = 1 } = options;
+  const { unreachable = reviewedUnreachableTransitions[kind.declaration.kind] ?? [] } = options;
+  const involved = [...requiredKinds(kind, kinds), defineReferrerKind(kind)];
+  const faultCatalog = buildFaultCatalog(kind, kinds);
+  const model = buildPathModel(kind, faultCatalog);
+  const subject = { kind, faultCatalog, spec };
+  const replays: ReplayResult[] = [];
+  const skipped: ModelPath[] = [];
+  const replayAll = async (plans: readonly ReplayPlan[]): Promise<void> => {
+    skipped.push(...plans.filter((_, index) => index % every !== 0).map(({ path }) => path));
+    const queue = plans.filter((_, index) => index % every === 0).values();
+    const runWorker = async (): Promise<void> => {
+      for (const { path, preferredFault } of queue)
+        replays.push(await replayPath(subject, path, await open(involved), preferredFault));
     };
-    await Promise.all(Array.from({ length: atATime }, walkSome));
+    await Promise.all(Array.from({ length: concurrency }, runWorker));
   };
-  await walk(model.paths.map((path) => ({ path })));
-  const covered = seenIn(replays);
-  const used = new Set(replays.flatMap((one) => one.used));
-  const usable = disturbances.means.filter((means) => model.pathTo(means.change, means.when) !== undefined);
-  const unused = arrowsOnly ? [] : usable.filter((means) => !used.has(means));
-  await walk(
-    unused.flatMap((favourite) => {
-      const path = model.pathTo(favourite.change, favourite.when);
-      return path === undefined ? [] : [{ path, favourite }];
+  await replayAll(model.paths.map((path) => ({ path })));
+  const covered = transitionsTakenIn(replays);
+  const used = new Set(replays.flatMap((item) => item.injectedFaults));
+  const usable = faultCatalog.faults.filter((fault) => model.pathTo(fault.change, fault.timing) !== undefined);
+  const unused = arrowsOnly ? [] : usable.filter((fault) => !used.has(fault));
+  await replayAll(
+    unused.flatMap((preferredFault) => {
+      const path = model.pathTo(preferredFault.change, preferredFault.timing);
+      return path === undefined ? [] : [{ path, preferredFault }];
     }),
   );
-  const byFacts = replays.length;
-  await walk(model.restored.map((path) => ({ path })));
-  const restored = seenIn(replays.slice(byFacts));
-  const lacking = (isRestored: boolean) =>
-    model.missing
-      .filter(({ arrow }) => !covered.has(arrowName(arrow)) && restored.has(arrowName(arrow)) === isRestored)
-      .map(({ arrow, reason }) => `${describeArrow(arrow)}: ${reason}`);
-  const taken = new Set([...covered, ...restored]);
-  const reachable = new Set([...taken, ...transitionsOn([...model.paths, ...model.restored])]);
+  const inputReplayCount = replays.length;
+  await replayAll(model.restorePaths.map((path) => ({ path })));
+  const takenAfterRestore = transitionsTakenIn(replays.slice(inputReplayCount));
+  const describeUncovered = (isRestored: boolean) =>
+    model.uncovered
+      .filter(
+        ({ transition }) =>
+          !covered.has(transitionName(transition)) && takenAfterRestore.has(transitionName(transition)) === isRestored,
+      )
+      .map(({ transition, reason }) => `${describeModelTransition(transition)}: ${reason}`);
+  const taken = new Set([...covered, ...takenAfterRestore]);
+  const reachable = new Set([...taken, ...transitionsOn([...model.paths, ...model.restorePaths])]);
   const accountedFor = new Set([...taken, ...transitionsOn(skipped), ...unreachable]);
-  const existing = new Set(model.arrows.map(arrowName));
+  const existing = new Set(model.transitions.map(transitionName));
   return {
     kind: kind.declaration.kind,
     paths: replays.length,
-    events: replays.reduce((sum, { path }) => sum + path.legs.length, 0),
-    arrows: model.arrows.length,
-    covered: model.arrows.filter((arrow) => covered.has(arrowName(arrow))).length,
-    restored: lacking(true),
-    unreachable: lacking(false),
+    events: replays.reduce((sum, { path }) => sum + path.segments.length, 0),
+    transitions: model.transitions.length,
+    covered: model.transitions.filter((transition) => covered.has(transitionName(transition))).length,
+    restoredOnly: describeUncovered(true),
+    unreachable: describeUncovered(false),
     coverageErrors: [
-      ...model.arrows
-        .filter((arrow) => !accountedFor.has(arrowName(arrow)))
-        .map((arrow) => `${describeArrow(arrow)} was not taken and is not listed as unreachable`),
+      ...model.transitions
+        .filter((transition) => !accountedFor.has(transitionName(transition)))
+        .map((transition) => `${describeModelTransition(transition)} was not taken and is not listed as unreachable`),
       ...unreachable
         .filter((name) => reachable.has(name) || !existing.has(name))
         .map((name) => `${name} is listed as unreachable, but it is reachable or does not exist`),
     ],
     failures: replays.flatMap(({ failure }) => failure ?? []),
-    means: { used: new Set(replays.flatMap((one) => one.used)).size, all: usable.length },
-    impossible: disturbances.impossible,
-    walked: {
-      byFacts: placesOf(model.arrows.filter((arrow) => covered.has(arrowName(arrow)))),
-      restored: placesOf(
-        model.arrows.filter((arrow) => !covered.has(arrowName(arrow)) && restored.has(arrowName(arrow))),
+    faults: { used: new Set(replays.flatMap((item) => item.injectedFaults)).size, all: usable.length },
+    unsupportedFaults: faultCatalog.unsupportedFaults,
+    coverage: {
+      byFacts: toCoverageKeys(model.transitions.filter((transition) => covered.has(transitionName(transition)))),
+      restored: toCoverageKeys(
+        model.transitions.filter(
+          (transition) => !covered.has(transitionName(transition)) && takenAfterRestore.has(transitionName(transition)),
+        ),
       ),
     },
   };
 }
 
-function transitionsOn(paths: readonly Path[]): string[] {
-  return paths.flatMap(({ legs }) => legs.flatMap(({ crosses }) => crosses.map(arrowName)));
+function transitionsOn(paths: readonly ModelPath[]): string[] {
+  return paths.flatMap(({ segments }) => segments.flatMap(({ transitions }) => transitions.map(transitionName)));
 }
 
-function placesOf(arrows: readonly Crossed[]): string[] {
-  return arrows.map(({ from, to }) => `${from}>${to}`).sort();
+function toCoverageKeys(transitions: readonly TakenTransition[]): string[] {
+  return transitions.map(({ from, to }) => `${from}>${to}`).sort();
 }
 
-function seenIn(replays: readonly Replay[]): Set<string> {
-  return new Set(replays.flatMap((one) => (one.failure === undefined ? [...one.seen] : [])));
+function transitionsTakenIn(replays: readonly ReplayResult[]): Set<string> {
+  return new Set(replays.flatMap((item) => (item.failure === undefined ? [...item.takenTransitions] : [])));
 }
 
 /** The kind and all it builds on, or makes. */
-function closure(kind: Kind, kinds: readonly Kind[]): Kind[] {
-  const made = kind.children.flatMap((child) => kindOf(child, kinds) ?? []);
-  const below = [...peersOf(kind, kinds).map((peer) => peer.kind), ...made].flatMap((one) => closure(one, kinds));
-  return [...new Set([...below, kind])];
+function requiredKinds(kind: KindDefinition, kinds: readonly KindDefinition[]): KindDefinition[] {
+  const nestedKinds = kind.managedResources.flatMap((resource) => kindOfManagedResource(resource, kinds) ?? []);
+  const dependencies = [
+    ...defaultDependenciesOf(kind, kinds).map((dependency) => dependency.kind),
+    ...nestedKinds,
+  ].flatMap((item) => requiredKinds(item, kinds));
+  return [...new Set([...dependencies, kind])];
 }

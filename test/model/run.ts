@@ -7,14 +7,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { kinds } from '../../src/machines/index.ts';
-import { graphOf } from '../../src/web/diagram/graph.ts';
-import { diagramFolder, type Coverage } from '../../src/web/diagrams.ts';
-import { clusterOf } from '../support/clusters.ts';
+import { buildStateMachineGraph } from '../../src/web/diagram/graph.ts';
+import { findDiagramDirectory, type TransitionCoverage } from '../../src/web/diagrams.ts';
+import { clusteredSpecByKind } from '../support/clusters.ts';
 import { startRealCluster } from '../support/real-cluster.ts';
-import { sandbox } from './cluster.ts';
-import { onRealCluster } from './kwok.ts';
-import { testModel } from './report.ts';
-import { clusterSpec } from './specs.ts';
+import { openSandboxCluster } from './cluster.ts';
+import { realClusterOpener } from './kwok.ts';
+import { runModelTest } from './report.ts';
+import { threeMemberSpec } from './specs.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -38,37 +38,39 @@ if (values.write && (every !== 1 || values.members)) {
   console.error('--write cannot be combined with --every or --members');
   process.exit(2);
 }
-const chosen = kinds.filter(
+const selected = kinds.filter(
   ({ declaration: { kind } }) =>
-    (!values.members || kind in clusterOf) &&
+    (!values.members || kind in clusteredSpecByKind) &&
     (positionals.length === 0 || positionals.some((name) => name.toLowerCase() === kind.toLowerCase())),
 );
 const real = values.real ? startRealCluster('test-model', { nodes: 3 }) : undefined;
-const world = real === undefined ? { open: sandbox } : { open: await onRealCluster(real), atATime: 6 };
-const coverage: Record<string, Coverage> = {};
+const clusterOptions =
+  real === undefined ? { open: openSandboxCluster } : { open: await realClusterOpener(real), concurrency: 6 };
+const coverage: Record<string, TransitionCoverage> = {};
 let passed = 0;
 let failed = 0;
-for (const kind of chosen) {
-  const spec = values.members ? clusterSpec(kind) : {};
-  const report = await testModel(kind, { kinds, ...world, arrowsOnly: values.arrows, every, spec });
-  const list = (title: string, lines: readonly string[]) => lines.forEach((line) => console.log(`  ${title}: ${line}`));
+for (const kind of selected) {
+  const spec = values.members ? threeMemberSpec(kind) : {};
+  const report = await runModelTest(kind, { kinds, ...clusterOptions, arrowsOnly: values.arrows, every, spec });
+  const printList = (title: string, lines: readonly string[]) =>
+    lines.forEach((line) => console.log(`  ${title}: ${line}`));
   console.log(
-    `${report.kind}: ${report.paths} paths, ${report.events} events, ${report.means.used} of ${report.means.all} disturbances, ` +
-      `${report.covered} of ${report.arrows} arrows followed, ${report.restored.length} more from a status put back`,
+    `${report.kind}: ${report.paths} paths, ${report.events} events, ${report.faults.used} of ${report.faults.all} disturbances, ` +
+      `${report.covered} of ${report.transitions} arrows followed, ${report.restoredOnly.length} more from a status put back`,
   );
-  list('only from a status put back', report.restored);
-  list('not reachable', report.unreachable);
-  if (values.verbose) list('no disturbance', report.impossible);
-  list('NOT COVERED', report.coverageErrors);
-  list('FAILED', report.failures);
-  const { hash } = graphOf(kind);
-  coverage[report.kind] = { hash, arrows: report.arrows, ...report.walked };
+  printList('only from a status put back', report.restoredOnly);
+  printList('not reachable', report.unreachable);
+  if (values.verbose) printList('no disturbance', report.unsupportedFaults);
+  printList('NOT COVERED', report.coverageErrors);
+  printList('FAILED', report.failures);
+  const { hash } = buildStateMachineGraph(kind);
+  coverage[report.kind] = { hash, arrows: report.transitions, ...report.coverage };
   passed += report.paths - report.failures.length;
   failed += report.failures.length + report.coverageErrors.length;
 }
 if (values.write && failed === 0) {
-  const file = join(diagramFolder(), 'coverage.json');
-  const known = JSON.parse(readFileSync(file, 'utf8')) as Record<string, Coverage>;
+  const file = join(findDiagramDirectory(), 'coverage.json');
+  const known = JSON.parse(readFileSync(file, 'utf8')) as Record<string, TransitionCoverage>;
   const all = names.flatMap((name) => {
     const found = coverage[name] ?? known[name];
     return found === undefined ? [] : [[name, found] as const];

@@ -1,173 +1,219 @@
-import type { Child } from '../../src/machines/engine/child.ts';
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import type { Progress } from '../../src/machines/engine/machine/facts.ts';
+import type { ManagedResource } from '../../src/machines/engine/child.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import type { StepProgress } from '../../src/machines/engine/machine/facts.ts';
 import { kinds as allKinds } from '../../src/machines/index.ts';
 import { isReady } from '../support/cloud.ts';
-import type { Cluster } from './cluster.ts';
-import type { When } from './graph.ts';
-import * as harm from './harm.ts';
-import type { Site, Undo } from './harm.ts';
+import type { ModelCluster } from './cluster.ts';
+import type { FaultTiming } from './graph.ts';
+import * as tampering from './harm.ts';
+import type { FaultTarget, UndoFault } from './harm.ts';
 import {
-  afflict,
-  at,
-  type Begun,
-  falsified,
-  type Hold,
-  isResource,
+  injectResourcePodFault,
+  describeManagedResource,
+  type ActiveFault,
+  withStaleJobInputs,
+  type StepBlocker,
+  isCustomResource,
   isWorkload,
-  lasting,
-  type Means,
-  passing,
-  stallOf,
-  without,
+  persistentFault,
+  type InjectableFault,
+  transientFault,
+  stallingFaultFor,
+  withoutCheckpointEntry,
 } from './means.ts';
-import { barrenScope } from './observed.ts';
-import { crFor, kindOf, naming, peersOf } from './specs.ts';
+import { emptyRenderContext } from './observed.ts';
+import { buildCustomResource, kindOfManagedResource, findReferencePatch, defaultDependenciesOf } from './specs.ts';
 
 /** A step with what can be done to it. */
-export interface Part {
-  readonly kind: Kind;
+export interface StepFaultTargets {
+  readonly kind: KindDefinition;
   readonly step: string;
-  readonly children: readonly Child<unknown>[];
+  readonly resources: readonly ManagedResource<unknown>[];
   /** One for each peer it needs. */
-  readonly sickness: readonly Sickness[];
+  readonly outages: readonly DependencyOutage[];
   /** The first of the children whose Pods can be kept from getting anywhere. */
-  readonly slow: Child<unknown> | undefined;
+  readonly stallable: ManagedResource<unknown> | undefined;
 }
 
-interface Sickness {
-  readonly says: string;
+interface DependencyOutage {
+  readonly description: string;
   /** Resolves when it shows. */
-  readonly begin: (cluster: Cluster) => Promise<Undo>;
+  readonly inject: (cluster: ModelCluster) => Promise<UndoFault>;
 }
 
-export function partsOf(kind: Kind, kinds: readonly Kind[]): Part[] {
-  const scope = barrenScope(kind, crFor(kind, 'default', 'probe'));
+export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindDefinition[]): StepFaultTargets[] {
+  const scope = emptyRenderContext(kind, buildCustomResource(kind, 'default', 'probe'));
   // What is done where there is nothing is not needed, or off.
-  const isWanted = (child: Child<unknown>) => child.verb === 'require' || !child.look(scope).settled;
+  const isRequired = (resource: ManagedResource<unknown>) =>
+    resource.verb === 'require' || !resource.observe(scope).completed;
   return kind.stepNames.map((step) => {
-    const { apply = [], needs = [] } = kind.plan.steps[step] ?? {};
-    const peers = peersOf(kind, kinds).filter(({ use }) => (needs as readonly string[]).includes(use));
-    const children = apply.flatMap((child) => child.members?.(scope) ?? [child]).filter(isWanted);
+    const { resources: apply = [], dependsOn = [] } = kind.plan.steps[step] ?? {};
+    const dependencies = defaultDependenciesOf(kind, kinds).filter(({ id }) =>
+      (dependsOn as readonly string[]).includes(id),
+    );
+    const resources = apply.flatMap((resource) => resource.instances?.(scope) ?? [resource]).filter(isRequired);
     return {
       kind,
       step,
-      children,
-      sickness: peers.flatMap((peer) => sicknessOf(peer) ?? []),
-      slow: children.find((child) => stallOf(child) !== undefined),
+      resources,
+      outages: dependencies.flatMap((dependency) => outageOf(dependency) ?? []),
+      stallable: resources.find((resource) => stallingFaultFor(resource) !== undefined),
     };
   });
 }
 
 /** The Pods of another resource are no longer ready, and so it is not either. */
-function sicknessOf(peer: { readonly kind: Kind; readonly name: string }): Sickness | undefined {
-  const server = peer.kind.children.find(isWorkload);
+function outageOf(dependency: { readonly kind: KindDefinition; readonly name: string }): DependencyOutage | undefined {
+  const server = dependency.kind.managedResources.find(isWorkload);
   if (server === undefined) return undefined;
-  const says = `${peer.kind.declaration.kind}/${peer.name} is not Ready`;
+  const description = `${dependency.kind.declaration.kind}/${dependency.name} is not Ready`;
   return {
-    says,
-    begin: async (cluster) => {
-      const undo = await afflict({ cluster, ...peer }, server, 'neverReady');
-      const isIll = () => !isReady(cluster.get(peer.kind.type, peer.name));
-      if (!(await cluster.until(isIll))) throw new Error(`it never came about that ${says}`);
+    description,
+    inject: async (cluster) => {
+      const undo = await injectResourcePodFault({ cluster, ...dependency }, server, 'neverReady');
+      const isUnready = () => !isReady(cluster.get(dependency.kind.type, dependency.name));
+      if (!(await cluster.waitFor(isUnready))) throw new Error(`it never came about that ${description}`);
       return undo;
     },
   };
 }
 
 /** The first that is possible: its Pods get nowhere, the name of an object is taken, the spec names what is not there. */
-export function stepHold({ kind, children, slow }: Part): Hold | undefined {
-  if (slow !== undefined) return { gives: 'working', begin: (site) => stall(site, slow) };
-  const taken = children.find(({ verb }) => verb === 'generate' || verb === 'apply');
-  if (taken !== undefined) {
+export function blockerForStep({ kind, resources, stallable }: StepFaultTargets): StepBlocker | undefined {
+  if (stallable !== undefined) return { progress: 'working', inject: (target) => stall(target, stallable) };
+  const conflicting = resources.find(({ verb }) => verb === 'generate' || verb === 'apply');
+  if (conflicting !== undefined) {
     return {
-      gives: 'failed',
-      begin: (site) => harm.squat(site, taken, barrenScope(kind, crFor(kind, site.cluster.namespace, site.name))),
+      progress: 'failed',
+      inject: (target) =>
+        tampering.createConflictingObject(
+          target,
+          conflicting,
+          emptyRenderContext(kind, buildCustomResource(kind, target.cluster.namespace, target.name)),
+        ),
     };
   }
-  for (const child of children) {
-    const asking = child.verb === 'require' ? naming(kind, child, 'nowhere') : undefined;
-    if (asking === undefined) continue;
-    return { gives: 'blocked', spec: asking.set, begin: (site) => Promise.resolve(() => harm.say(site, asking.unset)) };
+  for (const resource of resources) {
+    const patches = resource.verb === 'require' ? findReferencePatch(kind, resource, 'nowhere') : undefined;
+    if (patches === undefined) continue;
+    return {
+      progress: 'blocked',
+      spec: patches.set,
+      inject: (target) => Promise.resolve(() => tampering.patchTargetSpec(target, patches.unset)),
+    };
   }
   return undefined;
 }
 
 /** How a step that is held back can stand otherwise. */
-export function meansBefore({ kind, step, children, sickness, slow }: Part): Means[] {
-  const make = maker(step, 'before');
+export function faultsBeforeCompletion({
+  kind,
+  step,
+  resources,
+  outages,
+  stallable,
+}: StepFaultTargets): InjectableFault[] {
+  const defineFault = faultFactory(step, 'before');
   // What is held back by its Pods is there, and what it needs is Ready.
-  const begun = slow === undefined ? [] : children;
-  const isLast = children.every(({ verb }) => verb !== 'run');
+  const created = stallable === undefined ? [] : resources;
+  const hasNoJobs = resources.every(({ verb }) => verb !== 'run');
   return [
-    ...children.filter(({ verb }) => verb === 'require').flatMap((child) => misnamed(make, kind, child)),
-    ...begun
+    ...resources
+      .filter(({ verb }) => verb === 'require')
+      .flatMap((resource) => missingReferenceFaults(defineFault, kind, resource)),
+    ...created
       .filter(({ verb }) => verb === 'run')
-      .map((child) =>
-        make('failed', `${at(child)} fails`, async (site) => lasting(await afflict(site, child, 'fail'))),
+      .map((resource) =>
+        defineFault('failed', `${describeManagedResource(resource)} fails`, async (target) =>
+          persistentFault(await injectResourcePodFault(target, resource, 'fail')),
+        ),
       ),
-    ...begun.filter(({ verb }) => verb === 'apply' || verb === 'generate').map((child) => claimed(make, child)),
-    ...(slow !== undefined && isLast && !isShared(kind, slow) ? [terminating(make, slow)] : []),
-    ...sickness.map((ill) =>
-      make('blocked', ill.says, async ({ cluster }) => ({
-        ...lasting(await ill.begin(cluster)),
-        alone: slow === undefined,
+    ...created
+      .filter(({ verb }) => verb === 'apply' || verb === 'generate')
+      .map((resource) => foreignOwnerFault(defineFault, resource)),
+    ...(stallable !== undefined && hasNoJobs && !isShared(kind, stallable)
+      ? [stuckTerminatingFault(defineFault, stallable)]
+      : []),
+    ...outages.map((outage) =>
+      defineFault('blocked', outage.description, async ({ cluster }) => ({
+        ...persistentFault(await outage.inject(cluster)),
+        releasesBlocker: stallable === undefined,
       })),
     ),
   ];
 }
 
 /** How a step that was done can be undone. */
-export function meansAfter({ kind, step, children, sickness, slow }: Part): Means[] {
-  const make = maker(step, 'after');
+export function faultsAfterCompletion({
+  kind,
+  step,
+  resources,
+  outages,
+  stallable,
+}: StepFaultTargets): InjectableFault[] {
+  const defineFault = faultFactory(step, 'after');
   // A Job that a new resource does without, and that may be needed later.
-  const { apply = [] } = kind.plan.steps[step] ?? {};
-  const spared = children.length > 0 ? [] : apply.filter(({ verb }) => verb === 'run');
+  const { resources: apply = [] } = kind.plan.steps[step] ?? {};
+  const skippedJobs = resources.length > 0 ? [] : apply.filter(({ verb }) => verb === 'run');
   return [
-    ...spared.map((child) => outdated(make, child)),
-    ...children.flatMap((child) => {
-      switch (child.verb) {
+    ...skippedJobs.map((resource) => staleJobFault(defineFault, resource)),
+    ...resources.flatMap((resource) => {
+      switch (resource.verb) {
         case 'require':
-          return misnamed(make, kind, child);
+          return missingReferenceFaults(defineFault, kind, resource);
         case 'run':
           return [
-            forgotten(make, child, 'working', `the Pods of ${at(child)} get nowhere`, async (site) => [
-              await stall(site, child),
-            ]),
-            forgotten(make, child, 'failed', `${at(child)} fails`, async (site) => [
-              await afflict(site, child, 'fail'),
-            ]),
-            outdated(make, child),
+            lostCheckpointFault(
+              defineFault,
+              resource,
+              'working',
+              `the Pods of ${describeManagedResource(resource)} get nowhere`,
+              async (target) => [await stall(target, resource)],
+            ),
+            lostCheckpointFault(
+              defineFault,
+              resource,
+              'failed',
+              `${describeManagedResource(resource)} fails`,
+              async (target) => [await injectResourcePodFault(target, resource, 'fail')],
+            ),
+            staleJobFault(defineFault, resource),
           ];
         case 'generate':
           return [
-            make('lost', `${at(child)} is deleted`, async (site) => {
+            defineFault('lost', `${describeManagedResource(resource)} is deleted`, async (target) => {
               // What holds data is made a moment after the Secret, and makes it irreplaceable.
-              for (const claim of claimsUpTo(kind, kind.stepNames.indexOf(step) + 1)) await born(site, claim);
-              if (isIrreplaceable(site, child)) return lasting(await harm.loseAndRestore(site, child));
-              await harm.remove(site, child);
-              return passing;
+              for (const claim of claimsUpTo(kind, kind.stepNames.indexOf(step) + 1))
+                await waitForCreation(target, claim);
+              if (isIrreplaceable(target, resource))
+                return persistentFault(await tampering.deleteWithBackup(target, resource));
+              await tampering.deleteLiveObject(target, resource);
+              return transientFault;
             }),
-            claimed(make, child),
+            foreignOwnerFault(defineFault, resource),
           ];
         case 'apply':
           return [
-            ...(isWorkload(child) || isResource(child)
+            ...(isWorkload(resource) || isCustomResource(resource)
               ? [
-                  forgotten(make, child, 'working', `the Pods of ${at(child)} get nowhere`, async (site) => [
-                    await stall(site, child),
-                  ]),
+                  lostCheckpointFault(
+                    defineFault,
+                    resource,
+                    'working',
+                    `the Pods of ${describeManagedResource(resource)} get nowhere`,
+                    async (target) => [await stall(target, resource)],
+                  ),
                 ]
               : []),
-            claimed(make, child),
+            foreignOwnerFault(defineFault, resource),
             // One that others use waits in its deletion until they are gone, which is a person's doing.
-            ...(isShared(kind, child)
+            ...(isShared(kind, resource)
               ? []
               : [
-                  terminating(make, child),
-                  make('todo', `${at(child)} is deleted`, async (site) => {
-                    await harm.remove(site, child);
-                    return passing;
+                  stuckTerminatingFault(defineFault, resource),
+                  defineFault('todo', `${describeManagedResource(resource)} is deleted`, async (target) => {
+                    await tampering.deleteLiveObject(target, resource);
+                    return transientFault;
                   }),
                 ]),
           ];
@@ -176,114 +222,140 @@ export function meansAfter({ kind, step, children, sickness, slow }: Part): Mean
           return [];
       }
     }),
-    ...(slow === undefined
+    ...(stallable === undefined
       ? []
-      : sickness.map((ill) =>
-          forgotten(make, slow, 'blocked', ill.says, async (site) => [
-            await stall(site, slow),
-            await ill.begin(site.cluster),
+      : outages.map((outage) =>
+          lostCheckpointFault(defineFault, stallable, 'blocked', outage.description, async (target) => [
+            await stall(target, stallable),
+            await outage.inject(target.cluster),
           ]),
         )),
   ];
 }
 
 /** Whether other resources that the kind makes use the one that the child stands for. */
-function isShared(kind: Kind, child: Child<unknown>): boolean {
-  if (!isResource(child)) return false;
-  const made = kind.children.flatMap((one) => kindOf(one, allKinds) ?? []);
-  return made.some(({ plan }) => Object.values(plan.uses ?? {}).some((use) => use.kind === child.type.kind));
+function isShared(kind: KindDefinition, resource: ManagedResource<unknown>): boolean {
+  if (!isCustomResource(resource)) return false;
+  const nestedKinds = kind.managedResources.flatMap((other) => kindOfManagedResource(other, allKinds) ?? []);
+  return nestedKinds.some(({ plan }) =>
+    Object.values(plan.dependencies ?? {}).some((dependency) => dependency.kind === resource.type.kind),
+  );
 }
 
-type Make = (is: Progress, says: string, begin: (site: Site) => Begun | Promise<Begun>) => Means;
+type FaultFactory = (
+  progress: StepProgress,
+  description: string,
+  inject: (target: FaultTarget) => ActiveFault | Promise<ActiveFault>,
+) => InjectableFault;
 
-function maker(step: string, when: When): Make {
-  return (is, says, begin) => ({
-    change: { fact: 'step', step, is },
-    when,
-    says,
-    begin: async (site) => await begin(site),
+function faultFactory(step: string, timing: FaultTiming): FaultFactory {
+  return (progress, description, inject) => ({
+    change: { field: 'step', step, value: progress },
+    timing,
+    description,
+    inject: async (target) => await inject(target),
   });
 }
 
-async function stall(site: Site, child: Child<unknown>): Promise<Undo> {
-  const undo = await afflict(site, child, stallOf(child) ?? 'hang');
+async function stall(target: FaultTarget, resource: ManagedResource<unknown>): Promise<UndoFault> {
+  const undo = await injectResourcePodFault(target, resource, stallingFaultFor(resource) ?? 'hang');
   // A resource says a moment later that it is ill.
-  if (isResource(child) && site.cluster.get(site.kind.type, site.name) !== undefined)
-    await site.cluster.until(() => !isReady(harm.liveChild(site, child)));
+  if (isCustomResource(resource) && target.cluster.get(target.kind.type, target.name) !== undefined)
+    await target.cluster.waitFor(() => !isReady(tampering.getLiveObject(target, resource)));
   return undo;
 }
 
-function claimed(make: Make, child: Child<unknown>): Means {
-  return make('failed', `${at(child)} is claimed by somebody else`, async (site) => {
-    await born(site, child);
-    return lasting(await harm.seize(site, child));
+function foreignOwnerFault(defineFault: FaultFactory, resource: ManagedResource<unknown>): InjectableFault {
+  return defineFault('failed', `${describeManagedResource(resource)} is claimed by somebody else`, async (target) => {
+    await waitForCreation(target, resource);
+    return persistentFault(await tampering.assignForeignOwner(target, resource));
   });
 }
 
-function terminating(make: Make, child: Child<unknown>): Means {
-  return make('todo', `${at(child)} is being deleted and cannot go yet`, async (site) => {
-    const live = await born(site, child);
-    const undo = await harm.hold(site.cluster, child.type, live);
-    await harm.remove(site, child);
-    return lasting(undo);
-  });
+function stuckTerminatingFault(defineFault: FaultFactory, resource: ManagedResource<unknown>): InjectableFault {
+  return defineFault(
+    'todo',
+    `${describeManagedResource(resource)} is being deleted and cannot go yet`,
+    async (target) => {
+      const live = await waitForCreation(target, resource);
+      const undo = await tampering.addBlockingFinalizer(target.cluster, resource.type, live);
+      await tampering.deleteLiveObject(target, resource);
+      return persistentFault(undo);
+    },
+  );
 }
 
-function misnamed(make: Make, kind: Kind, child: Child<unknown>): Means[] {
-  const asking = naming(kind, child, 'nowhere');
-  if (asking === undefined) return [];
+function missingReferenceFaults(
+  defineFault: FaultFactory,
+  kind: KindDefinition,
+  resource: ManagedResource<unknown>,
+): InjectableFault[] {
+  const patches = findReferencePatch(kind, resource, 'nowhere');
+  if (patches === undefined) return [];
   return [
-    make('blocked', `spec.${asking.field} names a ${child.type.kind} that does not exist`, async (site) => {
-      await harm.say(site, asking.set);
-      return { undo: () => harm.say(site, asking.unset), rests: true, alone: true };
-    }),
+    defineFault(
+      'blocked',
+      `spec.${patches.field} names a ${resource.type.kind} that does not exist`,
+      async (target) => {
+        await tampering.patchTargetSpec(target, patches.set);
+        return {
+          undo: () => tampering.patchTargetSpec(target, patches.unset),
+          isPersistent: true,
+          releasesBlocker: true,
+        };
+      },
+    ),
   ];
 }
 
-function outdated(make: Make, child: Child<unknown>): Means {
-  return make('lost', `${at(child)} ran for something else, says the record`, async (site) => {
-    const undo = await stall(site, child);
-    await harm.rewrite(site, child, (ledger) => falsified(ledger, child));
-    return { undo, rests: false };
-  });
+function staleJobFault(defineFault: FaultFactory, resource: ManagedResource<unknown>): InjectableFault {
+  return defineFault(
+    'lost',
+    `${describeManagedResource(resource)} ran for something else, says the record`,
+    async (target) => {
+      const undo = await stall(target, resource);
+      await tampering.rewriteCheckpoint(target, resource, (checkpoint) => withStaleJobInputs(checkpoint, resource));
+      return { undo, isPersistent: false };
+    },
+  );
 }
 
-function forgotten(
-  make: Make,
-  child: Child<unknown>,
-  is: Progress,
-  says: string,
-  ill: (site: Site) => Promise<readonly Undo[]>,
-): Means {
-  return make(is, `${says}, and the record of it is lost`, async (site) => {
-    const undos = await ill(site);
-    await harm.rewrite(site, child, (ledger) => without(ledger, child));
-    return lasting(async () => {
+function lostCheckpointFault(
+  defineFault: FaultFactory,
+  resource: ManagedResource<unknown>,
+  progress: StepProgress,
+  description: string,
+  injectFaults: (target: FaultTarget) => Promise<readonly UndoFault[]>,
+): InjectableFault {
+  return defineFault(progress, `${description}, and the record of it is lost`, async (target) => {
+    const undos = await injectFaults(target);
+    await tampering.rewriteCheckpoint(target, resource, (checkpoint) => withoutCheckpointEntry(checkpoint, resource));
+    return persistentFault(async () => {
       for (const undo of undos.toReversed()) await undo();
     });
   });
 }
 
 /** Volume claims of the steps up to this one. */
-function claimsUpTo(kind: Kind, index: number): Child<unknown>[] {
+function claimsUpTo(kind: KindDefinition, index: number): ManagedResource<unknown>[] {
   const steps = Object.values(kind.plan.steps).slice(0, index + 1);
-  return steps.flatMap(({ apply }) => apply.filter(({ verb }) => verb === 'claim'));
+  return steps.flatMap(({ resources }) => resources.filter(({ verb }) => verb === 'claim'));
 }
 
 /** A step that is held back by its Pods makes its children all the same. */
-async function born(site: Site, child: Child<unknown>) {
-  await site.cluster.until(() => harm.liveChild(site, child) !== undefined);
-  const live = harm.liveChild(site, child);
-  if (live === undefined) throw new Error(`${at(child)} is never made`);
+async function waitForCreation(target: FaultTarget, resource: ManagedResource<unknown>) {
+  await target.cluster.waitFor(() => tampering.getLiveObject(target, resource) !== undefined);
+  const live = tampering.getLiveObject(target, resource);
+  if (live === undefined) throw new Error(`${describeManagedResource(resource)} is never made`);
   return live;
 }
 
 /** Whether the child would be missed for ever: it says so itself when it is asked without it. */
-function isIrreplaceable(site: Site, child: Child<unknown>): boolean {
-  const scope = harm.scopeAt(site);
-  const name = child.nameIn(scope);
+function isIrreplaceable(target: FaultTarget, resource: ManagedResource<unknown>): boolean {
+  const scope = tampering.renderContextOfTarget(target);
+  const name = resource.name(scope);
   const { lookup } = scope;
   const get: typeof lookup.get = (type, ref) =>
-    type === child.type && ref.name === name ? undefined : lookup.get(type, ref);
-  return child.look({ ...scope, lookup: { ...lookup, get } }).due?.verb !== 'generate';
+    type === resource.type && ref.name === name ? undefined : lookup.get(type, ref);
+  return resource.observe({ ...scope, lookup: { ...lookup, get } }).action?.verb !== 'generate';
 }

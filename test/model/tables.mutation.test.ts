@@ -1,28 +1,33 @@
 import { describe, expect, it } from 'vitest';
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import { decideFrom } from '../../src/machines/engine/machine/decide.ts';
-import type { Machine } from '../../src/machines/engine/machine/machine.ts';
-import { machines, namesOf, stepsOf } from '../support/machines.ts';
-import { mutantsOf } from '../support/mutants.ts';
-import { factsFor, type Row } from '../support/table.ts';
-import { tables } from '../support/tables.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import { nextStateFrom } from '../../src/machines/engine/machine/decide.ts';
+import type { KindMachine } from '../../src/machines/engine/machine/machine.ts';
+import { kindsByStepSequence, formatKindNames, stepSequenceKey } from '../support/machines.ts';
+import { generateMachineMutants } from '../support/mutants.ts';
+import { machineInputForRow, type TransitionTableRow } from '../support/table.ts';
+import { transitionTables } from '../support/tables.ts';
 
-function meets(kind: Kind, machine: Machine, row: Row): boolean {
+function satisfiesRow(kind: KindDefinition, machine: KindMachine, row: TransitionTableRow): boolean {
   try {
-    const { state, crossed } = decideFrom(machine, row.at, factsFor(kind, row));
-    return state === row.rests && (row.arrows === undefined || crossed.length === row.arrows);
+    const { state, transitions } = nextStateFrom(machine, row.storedState, machineInputForRow(kind, row));
+    return (
+      state === row.expectedState && (row.transitionCount === undefined || transitions.length === row.transitionCount)
+    );
   } catch {
     return false;
   }
 }
 
-describe.each(machines.map((same) => ({ name: namesOf(same), kind: same[0] })))('$name', ({ kind }) => {
-  const rows = tables[stepsOf(kind)] ?? [];
+describe.each(kindsByStepSequence.map((group) => ({ name: formatKindNames(group), kind: group[0] })))(
+  '$name',
+  ({ kind }) => {
+    const rows = transitionTables[stepSequenceKey(kind)] ?? [];
 
-  it('has a table row that detects each removed transition and each removed or negated guard term', () => {
-    const mutants = mutantsOf(kind);
-    expect(mutants).not.toHaveLength(0);
-    const survivors = mutants.filter(({ machine }) => rows.every((row) => meets(kind, machine, row)));
-    expect(survivors.map(({ mistake }) => mistake)).toEqual([]);
-  });
-});
+    it('has a table row that detects each removed transition and each removed or negated guard term', () => {
+      const mutants = generateMachineMutants(kind);
+      expect(mutants).not.toHaveLength(0);
+      const survivors = mutants.filter(({ machine }) => rows.every((row) => satisfiesRow(kind, machine, row)));
+      expect(survivors.map(({ mutation }) => mutation)).toEqual([]);
+    });
+  },
+);

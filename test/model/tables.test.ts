@@ -1,25 +1,33 @@
 import { describe, expect, it } from 'vitest';
-import { compiled, decideFrom } from '../../src/machines/engine/machine/decide.ts';
+import { getCompiledMachine, nextStateFrom } from '../../src/machines/engine/machine/decide.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { stepsOf } from '../support/machines.ts';
-import { factsFor } from '../support/table.ts';
-import { tables } from '../support/tables.ts';
+import { stepSequenceKey } from '../support/machines.ts';
+import { machineInputForRow } from '../support/table.ts';
+import { transitionTables } from '../support/tables.ts';
 
 describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('$name', ({ kind }) => {
-  const rows = tables[stepsOf(kind)] ?? [];
+  const rows = transitionTables[stepSequenceKey(kind)] ?? [];
 
   it('has a hand-written table', () => expect(rows.length).toBeGreaterThan(0));
 
-  it.each(rows.map((row) => ({ ...row, facts: JSON.stringify([row.upTo, row.but, row.lifecycle, row.gone]) })))(
-    'in $at with $facts comes to rest in $rests',
-    (row) => {
-      const { state, crossed } = decideFrom(compiled(kind), row.at, factsFor(kind, row));
-      expect(state).toBe(row.rests);
-      if (row.arrows !== undefined) expect(crossed).toHaveLength(row.arrows);
-    },
-  );
+  it.each(
+    rows.map((row) => ({
+      ...row,
+      facts: JSON.stringify([row.doneUpTo, row.override, row.lifecycle, row.deletionDoneUpTo]),
+    })),
+  )('in $at with $facts comes to rest in $rests', (row) => {
+    const { state, transitions } = nextStateFrom(
+      getCompiledMachine(kind),
+      row.storedState,
+      machineInputForRow(kind, row),
+    );
+    expect(state).toBe(row.expectedState);
+    if (row.transitionCount !== undefined) expect(transitions).toHaveLength(row.transitionCount);
+  });
 });
 
 it('has no table for a machine that no kind has', () => {
-  expect(Object.keys(tables).filter((steps) => !kinds.some((kind) => stepsOf(kind) === steps))).toEqual([]);
+  expect(
+    Object.keys(transitionTables).filter((steps) => !kinds.some((kind) => stepSequenceKey(kind) === steps)),
+  ).toEqual([]);
 });

@@ -1,24 +1,27 @@
 /** Reviewed transitions that the model tests cannot take. Any other transition without a path fails the tests. */
 
 /** The kind has no clean-up Jobs, so its `CleanedUp` step is always done. */
-export const withoutCleanUp = ['Deleting.CleanedUp → Deleting.Stopped', 'Deleting.Removed → Deleting.Stopped'];
+export const unreachableWithoutCleanUp = [
+  'Deleting.CleanedUp → Deleting.Stopped',
+  'Deleting.Removed → Deleting.Stopped',
+];
 
 /**
  * The transitions, as `from → to`, by kind. `testModel` fails if an entry does not exist or has become reachable.
  */
-export const reviewedUnreachable: Readonly<Record<string, readonly string[]>> = {
-  MariaDB: withoutCleanUp,
-  RabbitMQ: withoutCleanUp,
-  OVNNetwork: withoutCleanUp,
+export const reviewedUnreachableTransitions: Readonly<Record<string, readonly string[]>> = {
+  MariaDB: unreachableWithoutCleanUp,
+  RabbitMQ: unreachableWithoutCleanUp,
+  OVNNetwork: unreachableWithoutCleanUp,
   Memcached: [
-    ...withoutCleanUp,
+    ...unreachableWithoutCleanUp,
     // Memcached has no data, so its `Removed` step is always done.
     'Deleting.Removed → Deleting.CleanedUp',
   ],
   // The `NodesReady` step has no objects with the default spec, which is the spec that the model tests use.
   Neutron: ['NodesReady → Bootstrapped', 'Ready → Bootstrapped', 'Degraded → Bootstrapped'],
   OpenStackControlPlane: [
-    ...withoutCleanUp,
+    ...unreachableWithoutCleanUp,
     // The same applies to the `PublicEndpointsReady` step.
     'PublicEndpointsReady → CoreServicesReady',
     'Ready → CoreServicesReady',

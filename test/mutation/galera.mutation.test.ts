@@ -1,18 +1,18 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { findFailure, galeraRuns, type Campaign } from '../galera-sim/simulator.ts';
+import { findGaleraFailure, galeraRunsByTier, type GaleraCampaign } from '../galera-sim/simulator.ts';
 import { galeraMutations } from './galera-mutations.ts';
-import { Workspace } from './workspace.ts';
+import { MutationWorkspace } from './workspace.ts';
 
-const gateSample: Campaign = { firstSeed: 1, runs: galeraRuns.gate };
+const gateSample: GaleraCampaign = { firstSeed: 1, runs: galeraRunsByTier.gate };
 
 /** The highest seed to try if the gate sample does not detect a mutation. */
 const LAST_SEED = 300;
 
-let workspace: Workspace;
+let workspace: MutationWorkspace;
 const tally = { detected: 0, byGate: 0 };
 
 beforeAll(() => {
-  workspace = new Workspace();
+  workspace = new MutationWorkspace();
   return () => workspace.remove();
 });
 
@@ -27,9 +27,9 @@ it.for(galeraMutations.map((mutation) => [mutation.id, mutation] as const))(
   '%s',
   async ([id, mutation], { annotate, signal }) => {
     const changes = workspace.mutate(mutation);
-    const search = (campaign: Campaign) =>
-      workspace.withChanges(changes, () => findFailure(workspace.root, campaign, signal));
-    const extendedSearch: Campaign =
+    const search = (campaign: GaleraCampaign) =>
+      workspace.withChanges(changes, () => findGaleraFailure(workspace.root, campaign, signal));
+    const extendedSearch: GaleraCampaign =
       workspace.findMarkers(id).length > 0
         ? { firstSeed: 1, runs: LAST_SEED, faultsFor: id }
         : { firstSeed: gateSample.runs + 1, runs: LAST_SEED - gateSample.runs };
@@ -40,7 +40,10 @@ it.for(galeraMutations.map((mutation) => [mutation.id, mutation] as const))(
     expect(failure, 'The run must violate an invariant, not crash').toMatchObject({ isViolation: true });
 
     const replay = { ...(inGate === null ? extendedSearch : gateSample), firstSeed: failure.seed, runs: 1 };
-    expect(await findFailure(workspace.root, replay, signal), 'The run must pass without the mutation').toBeNull();
+    expect(
+      await findGaleraFailure(workspace.root, replay, signal),
+      'The run must pass without the mutation',
+    ).toBeNull();
 
     await annotate(`${inGate === null ? 'Extended search' : 'Gate sample'}, seed ${failure.seed}: ${failure.message}`);
     tally.detected++;

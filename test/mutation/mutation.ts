@@ -5,11 +5,11 @@ export interface Mutation {
   /** The bug and its effect. */
   readonly description: string;
   /** Applied in order. */
-  readonly edits: readonly Edit[];
+  readonly edits: readonly MutationEdit[];
 }
 
 /** Replaces one piece of code. `before`, `code` and `after` are patterns that must match together, once in `src`. */
-export interface Edit {
+export interface MutationEdit {
   /** Context that precedes `code` and is kept. */
   readonly before?: string;
   /** The code to replace. If it is omitted, the replacement is inserted between `before` and `after`. */
@@ -21,7 +21,7 @@ export interface Edit {
 }
 
 /** File contents by path. */
-export type Files = ReadonlyMap<string, string>;
+export type FileContentsByPath = ReadonlyMap<string, string>;
 
 /**
  * Returns the new contents of the files that the mutation changes.
@@ -30,7 +30,7 @@ export type Files = ReadonlyMap<string, string>;
  *
  * @throws If the patterns of an edit do not match exactly once in `sources`.
  */
-export function mutate(sources: Files, { id, edits }: Mutation): Files {
+export function applyMutation(sources: FileContentsByPath, { id, edits }: Mutation): FileContentsByPath {
   const changed = new Map<string, string>();
   const captures: Record<string, string> = {};
   for (const edit of edits) {
@@ -40,7 +40,7 @@ export function mutate(sources: Files, { id, edits }: Mutation): Files {
     );
     const [first] = matches;
     if (first === undefined || matches.length > 1) {
-      const places = matches.map(({ path, text, match }) => `${path}:${lineAt(text, match.index)}`);
+      const places = matches.map(({ path, text, match }) => `${path}:${lineNumberAt(text, match.index)}`);
       throw new StaleMutationError(id, edit, places);
     }
     const { path, text, match } = first;
@@ -57,12 +57,12 @@ export function mutate(sources: Files, { id, edits }: Mutation): Files {
 }
 
 /** Returns the 1-based line number of a character offset. */
-export function lineAt(text: string, offset: number): number {
+export function lineNumberAt(text: string, offset: number): number {
   return text.slice(0, offset).split('\n').length;
 }
 
 class StaleMutationError extends Error {
-  constructor(id: string, { before, code, after }: Edit, places: readonly string[]) {
+  constructor(id: string, { before, code, after }: MutationEdit, places: readonly string[]) {
     const advice =
       places.length === 0
         ? 'matches nothing in src. Update the pattern to the current code, or restore its mutation-site comment.'
@@ -91,7 +91,7 @@ const balanced = (() => {
   return String.raw`(?:[^()\[\]{};]|${brackets})+?`;
 })();
 
-function compile({ before = '', code = '', after = '' }: Edit): RegExp {
+function compile({ before = '', code = '', after = '' }: MutationEdit): RegExp {
   const defined = new Set<string>();
   const compileToken = (token: string): string => {
     if (token === '$$$') return balanced;

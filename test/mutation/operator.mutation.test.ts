@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { createVitest, type TestCase, type TestSpecification, type Vitest } from 'vitest/node';
 import { operatorMutations } from './operator-mutations.ts';
-import { Workspace } from './workspace.ts';
+import { MutationWorkspace } from './workspace.ts';
 
-let workspace: Workspace;
+let workspace: MutationWorkspace;
 /** One instance runs all detecting tests, so that the configuration and each global setup run once. */
 let vitest: Vitest;
 let testFiles: TestSpecification[];
@@ -12,7 +12,7 @@ const detectedIn: string[] = [];
 
 beforeAll(async () => {
   const originalDirectory = process.cwd();
-  workspace = new Workspace();
+  workspace = new MutationWorkspace();
   // Tests read files relative to the working directory.
   process.chdir(workspace.root);
   // Only the gate's test files and samples are used, so the gate alone detects every mutation that passes here.

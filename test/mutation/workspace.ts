@@ -11,10 +11,10 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { lineAt, mutate, type Files, type Mutation } from './mutation.ts';
+import { lineNumberAt, applyMutation, type FileContentsByPath, type Mutation } from './mutation.ts';
 
 /** A temporary copy of the working tree, without the files that Git ignores. All paths are absolute. */
-export class Workspace {
+export class MutationWorkspace {
   readonly root = realpathSync(mkdtempSync(join(tmpdir(), 'mutation-')));
   readonly #sources = new Map<string, string>();
   readonly #tests = new Map<string, string>();
@@ -34,12 +34,12 @@ export class Workspace {
   }
 
   /** Returns the files that the mutation changes, without writing them. Throws if the mutation is stale. */
-  mutate(mutation: Mutation): Files {
-    return mutate(this.#sources, mutation);
+  mutate(mutation: Mutation): FileContentsByPath {
+    return applyMutation(this.#sources, mutation);
   }
 
   /** Writes the changed source files, runs `action` and restores the files. */
-  async withChanges<T>(changes: Files, action: () => Promise<T>): Promise<T> {
+  async withChanges<T>(changes: FileContentsByPath, action: () => Promise<T>): Promise<T> {
     for (const [path, text] of changes) writeFileSync(path, text);
     try {
       return await action();
@@ -52,7 +52,7 @@ export class Workspace {
   findMarkers(id: string): { path: string; line: number }[] {
     const marker = new RegExp(`detects-mutation: ${id}$`, 'gm');
     return [...this.#tests].flatMap(([path, text]) =>
-      [...text.matchAll(marker)].map(({ index }) => ({ path, line: lineAt(text, index) })),
+      [...text.matchAll(marker)].map(({ index }) => ({ path, line: lineNumberAt(text, index) })),
     );
   }
 

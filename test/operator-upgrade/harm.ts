@@ -1,54 +1,68 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { GROUP } from '../../src/machines/engine/resource.ts';
+import { API_GROUP } from '../../src/machines/engine/resource.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
-import { conditionOf, nameOf, statusOf } from './objects.ts';
+import { conditionStatusOf, qualifiedNameOf, statusOf } from './objects.ts';
 
 /** What comes and goes with every process, and is nobody's. */
-const passing = new Set(['Event', 'Lease']);
+const transientKinds = new Set(['Event', 'Lease']);
 
 /** What is work, or holds what may not be lost: making one anew is running or losing something. */
-const kept = new Set(['Job', 'Pod', 'ReplicaSet', 'Deployment', 'StatefulSet', 'DaemonSet', 'PersistentVolumeClaim']);
+const protectedKinds = new Set([
+  'Job',
+  'Pod',
+  'ReplicaSet',
+  'Deployment',
+  'StatefulSet',
+  'DaemonSet',
+  'PersistentVolumeClaim',
+]);
 
 /**
  * What a change of hands must not have done, in sentences: anything deleted, a Job, a Pod or a volume made, a Pod or
  * generated data of a Secret changed, a resource less than Ready for a moment. Children of another sort may be new, and so
  * may keys of a Secret be.
  */
-export function harmIn(events: readonly StoreEvent[]): string[] {
-  return [...new Set(events.flatMap((event) => harmOf(event).map((what) => `${nameOf(event.object)} ${what}`)))];
+export function findDisruptions(events: readonly StoreEvent[]): string[] {
+  return [
+    ...new Set(
+      events.flatMap((event) =>
+        disruptionsOf(event).map((description) => `${qualifiedNameOf(event.object)} ${description}`),
+      ),
+    ),
+  ];
 }
 
 /**
  * Omits the events that a rollout causes. An operator upgrade may roll Pods when their template changes.
  */
-export function withoutRollouts(events: readonly StoreEvent[]): StoreEvent[] {
+export function withoutRolloutEvents(events: readonly StoreEvent[]): StoreEvent[] {
   return events.filter(({ object }) => {
     const { ownerReferences: owners = [] } = object.metadata;
-    const isOfWorkload = owners.some(({ kind }) => rolls.has(kind));
+    const isOwnedByWorkload = owners.some(({ kind }) => workloadKinds.has(kind));
     const isConfiguration = object.kind === 'Secret' && owners.length > 0;
-    return !isOfWorkload && !isConfiguration && !object.apiVersion.startsWith(`${GROUP}/`);
+    return !isOwnedByWorkload && !isConfiguration && !object.apiVersion.startsWith(`${API_GROUP}/`);
   });
 }
 
-const rolls = new Set(['Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet']);
+const workloadKinds = new Set(['Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet']);
 
-function harmOf({ type, object, previous }: StoreEvent): string[] {
-  if (passing.has(object.kind)) return [];
+function disruptionsOf({ type, object, previous }: StoreEvent): string[] {
+  if (transientKinds.has(object.kind)) return [];
   if (type === 'DELETED') return ['was deleted'];
-  if (type === 'ADDED') return kept.has(object.kind) ? ['was made'] : [];
-  if (object.apiVersion.startsWith(`${GROUP}/`)) {
+  if (type === 'ADDED') return protectedKinds.has(object.kind) ? ['was made'] : [];
+  if (object.apiVersion.startsWith(`${API_GROUP}/`)) {
     return [
-      ...(conditionOf(object, 'Ready') === 'True' ? [] : [`was not Ready: ${statusOf(object).waitingFor}`]),
-      ...(conditionOf(object, 'Stalled') === 'True' ? ['was Stalled'] : []),
+      ...(conditionStatusOf(object, 'Ready') === 'True' ? [] : [`was not Ready: ${statusOf(object).waitingFor}`]),
+      ...(conditionStatusOf(object, 'Stalled') === 'True' ? ['was Stalled'] : []),
     ];
   }
   if (object.kind === 'Secret') {
     // A configuration is that of the version, and read by Pods as they start: what may not be is that one is restarted for it.
     if (object.metadata.ownerReferences !== undefined) return [];
-    const now = (object['data'] ?? {}) as Record<string, string>;
+    const currentData = (object['data'] ?? {}) as Record<string, string>;
     const data = Object.entries((previous?.['data'] ?? {}) as Record<string, string>);
-    return data.filter(([key, value]) => now[key] !== value).map(([key]) => `has another ${key}`);
+    return data.filter(([key, value]) => currentData[key] !== value).map(([key]) => `has another ${key}`);
   }
   const fields = object.kind === 'Pod' ? ['spec', 'status'] : [];
   return fields
@@ -60,13 +74,13 @@ function harmOf({ type, object, previous }: StoreEvent): string[] {
  * What was made a second time, or taken away, or is not the data that was generated: in a bring-up none of it is. Of a
  * Job every Pod counts.
  */
-export function twiceIn(events: readonly StoreEvent[]): string[] {
+export function findRepeatedWork(events: readonly StoreEvent[]): string[] {
   const seen = new Set<string>();
   return events.flatMap(({ type, object, previous }) => {
-    if (passing.has(object.kind)) return [];
+    if (transientKinds.has(object.kind)) return [];
     const { ownerReferences = [] } = object.metadata;
     const job = ownerReferences.find(({ kind }) => object.kind === 'Pod' && kind === 'Job');
-    const name = job === undefined ? nameOf(object) : `Pod of Job/${job.name}`;
+    const name = job === undefined ? qualifiedNameOf(object) : `Pod of Job/${job.name}`;
     // The budget of a migration exists only while its Job runs. Creating it a second time is still reported.
     const isMigrationBudget = object.kind === 'PodDisruptionBudget' && /-(db-sync|online-migrations)$/.test(name);
     if (type === 'DELETED') return isMigrationBudget ? [] : [`${name} was deleted`];
@@ -77,19 +91,19 @@ export function twiceIn(events: readonly StoreEvent[]): string[] {
 }
 
 /** Returns the persisted state of each resource, which the next operator must keep. */
-export function memoryOf(crs: readonly KubeObject[]): Record<string, Memory> {
+export function getPersistedStates(crs: readonly KubeObject[]): Record<string, PersistedResourceState> {
   return Object.fromEntries(
     crs.map((cr) => {
-      const { since, history, checkpoint: record } = statusOf(cr).machine ?? {};
-      return [nameOf(cr), { uid: cr.metadata.uid, since, history, record }];
+      const { since, history, checkpoint } = statusOf(cr).machine ?? {};
+      return [qualifiedNameOf(cr), { uid: cr.metadata.uid, since, history, checkpoint }];
     }),
   );
 }
 
-export interface Memory {
+export interface PersistedResourceState {
   readonly uid: string | undefined;
   readonly since: string | undefined;
   readonly history: readonly object[] | undefined;
   /** Later versions may know more. */
-  readonly record: object | undefined;
+  readonly checkpoint: object | undefined;
 }

@@ -1,11 +1,11 @@
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
 
-export function nameOf({ kind, metadata }: KubeObject): string {
+export function qualifiedNameOf({ kind, metadata }: KubeObject): string {
   return `${kind}/${metadata.namespace}/${metadata.name}`;
 }
 
-export function typeOf(kind: string): ResourceType {
+export function resourceTypeOf(kind: string): ResourceType {
   const found =
     kinds.find(({ type }) => type.kind === kind)?.type ??
     Object.values(Builtin).find((candidate) => candidate.kind === kind);
@@ -14,15 +14,15 @@ export function typeOf(kind: string): ResourceType {
 }
 
 /** Ready, and at what is wanted now. */
-export function isReady(cr: KubeObject): boolean {
-  return conditionOf(cr, 'Ready') === 'True' && statusOf(cr).observedGeneration === cr.metadata.generation;
+export function isReadyAtCurrentGeneration(cr: KubeObject): boolean {
+  return conditionStatusOf(cr, 'Ready') === 'True' && statusOf(cr).observedGeneration === cr.metadata.generation;
 }
 
-export function conditionOf(cr: KubeObject, type: string): string | undefined {
+export function conditionStatusOf(cr: KubeObject, type: string): string | undefined {
   return statusOf(cr).conditions?.find((condition) => condition.type === type)?.status;
 }
 
-export interface CrStatus {
+export interface CustomResourceStatus {
   readonly observedGeneration?: number;
   readonly conditions?: readonly { readonly type: string; readonly status: string }[];
   readonly waitingFor?: string;
@@ -30,6 +30,6 @@ export interface CrStatus {
   readonly machine?: { readonly since: string; readonly history: readonly object[]; readonly checkpoint: object };
 }
 
-export function statusOf(cr: KubeObject): CrStatus {
-  return (cr['status'] ?? {}) as CrStatus;
+export function statusOf(cr: KubeObject): CustomResourceStatus {
+  return (cr['status'] ?? {}) as CustomResourceStatus;
 }

@@ -1,42 +1,42 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import type { Version } from './version.ts';
+import type { OperatorVersion } from './version.ts';
 
 /** A version of the operator as a process of its own, as its Deployment would run it. */
-export class Operator {
-  readonly version: Version;
+export class VersionedOperatorProcess {
+  readonly version: OperatorVersion;
   readonly #child: ChildProcess;
-  readonly #ended: Promise<unknown>;
+  readonly #exited: Promise<unknown>;
   #output = '';
 
-  constructor(version: Version, kubeconfig: string) {
+  constructor(version: OperatorVersion, kubeconfig: string) {
     this.version = version;
     const args = ['--kubeconfig', kubeconfig, '--http-port', '0', '--log-format', 'json'];
     this.#child = spawn(process.execPath, [join(version.folder, 'src', 'main.ts'), ...args], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
-    this.#ended = once(this.#child, 'exit');
-    const keep = (chunk: Buffer): void => void (this.#output += chunk.toString());
-    this.#child.stdout?.on('data', keep);
-    this.#child.stderr?.on('data', keep);
+    this.#exited = once(this.#child, 'exit');
+    const appendOutput = (chunk: Buffer): void => void (this.#output += chunk.toString());
+    this.#child.stdout?.on('data', appendOutput);
+    this.#child.stderr?.on('data', appendOutput);
   }
 
   get output(): string {
     return this.#output;
   }
 
-  get hasEnded(): boolean {
+  get hasExited(): boolean {
     return this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
 
   /** Its caches are filled; it may lead or wait for the lead. */
-  async isUp(): Promise<boolean> {
+  async isReady(): Promise<boolean> {
     return this.#url !== undefined && (await fetch(`${this.#url}/readyz`)).ok;
   }
 
   /** What it holds the Lease by has this in it. */
-  get mark(): string {
+  get leaseIdentityPart(): string {
     return `_${this.#child.pid}_`;
   }
 
@@ -46,35 +46,35 @@ export class Operator {
   }
 
   /** Whether it has looked at so many resources of each kind, and has nothing more to look at. */
-  async hasLookedAt(counts: ReadonlyMap<string, number>): Promise<boolean> {
-    const metrics = await this.#metrics();
+  async hasReconciled(counts: ReadonlyMap<string, number>): Promise<boolean> {
+    const metrics = await this.#fetchMetrics();
     const sum = (name: string, labels = ''): number => {
       const lines = metrics.split('\n').filter((line) => line.startsWith(`${name}{`) && line.includes(labels));
       return lines.reduce((total, line) => total + Number(line.split(' ').at(-1)), 0);
     };
-    const looked = [...counts].every(
+    const hasReconciledAll = [...counts].every(
       ([kind, count]) => sum('controller_runtime_reconcile_total', `controller="${kind}"`) >= count,
     );
-    return looked && sum('workqueue_depth') + sum('controller_runtime_active_workers') === 0;
+    return hasReconciledAll && sum('workqueue_depth') + sum('controller_runtime_active_workers') === 0;
   }
 
   /** SIGTERM, as a kubelet ends it; its exit code. */
   async stop(): Promise<number | null> {
     this.#child.kill('SIGTERM');
-    await this.#ended;
+    await this.#exited;
     return this.#child.exitCode;
   }
 
   /** SIGKILL: it does nothing more from here on. */
   async kill(): Promise<void> {
     this.#child.kill('SIGKILL');
-    await this.#ended;
+    await this.#exited;
   }
 
-  async #metrics(): Promise<string> {
-    if (this.#url === undefined || this.hasEnded) return '';
-    const answer = await fetch(`${this.#url}/metrics`);
-    return answer.text();
+  async #fetchMetrics(): Promise<string> {
+    if (this.#url === undefined || this.hasExited) return '';
+    const response = await fetch(`${this.#url}/metrics`);
+    return response.text();
   }
 
   get #url(): string | undefined {

@@ -4,7 +4,7 @@ import { parse } from 'yaml';
 import type { KubeObject } from '../../src/kube/object.ts';
 
 /** Reads a sample manifest and merges `spec` into it. The baseline version must also accept the result. */
-export function sample(name: string, spec: object = {}): KubeObject {
+export function loadSampleManifest(name: string, spec: object = {}): KubeObject {
   const path = join(import.meta.dirname, '..', '..', 'samples', `${name}.yaml`);
   const object = parse(readFileSync(path, 'utf8')) as KubeObject;
   return { ...object, spec: { ...(object['spec'] as object | undefined), ...spec } };

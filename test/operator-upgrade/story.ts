@@ -1,99 +1,107 @@
 import { expect } from 'vitest';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
-import { Cluster } from './cluster.ts';
-import { harmIn, memoryOf, withoutRollouts } from './harm.ts';
-import { nameOf } from './objects.ts';
-import type { Operator } from './operator.ts';
-import { sample } from './samples.ts';
-import { baseline, current, type Version } from './version.ts';
+import { UpgradeTestCluster } from './cluster.ts';
+import { findDisruptions, getPersistedStates, withoutRolloutEvents } from './harm.ts';
+import { qualifiedNameOf } from './objects.ts';
+import type { VersionedOperatorProcess } from './operator.ts';
+import { loadSampleManifest } from './samples.ts';
+import { baselineOperatorVersion, currentOperatorVersion, type OperatorVersion } from './version.ts';
 
-export async function onCluster(story: (cluster: Cluster) => Promise<void>): Promise<void> {
-  const cluster = await Cluster.start();
+export async function withUpgradeTestCluster(test: (cluster: UpgradeTestCluster) => Promise<void>): Promise<void> {
+  const cluster = await UpgradeTestCluster.start();
   try {
-    await story(cluster);
+    await test(cluster);
   } finally {
-    await cluster.end();
+    await cluster.stop();
   }
 }
 
 /** A whole cloud. */
-export async function bringUpCloud(cluster: Cluster, namespace: string): Promise<void> {
-  await cluster.namespace(namespace);
-  await cluster.apply(namespace, sample('controlplane-minimal'));
-  await cluster.allReady(namespace);
+export async function deployControlPlane(cluster: UpgradeTestCluster, namespace: string): Promise<void> {
+  await cluster.createNamespace(namespace);
+  await cluster.apply(namespace, loadSampleManifest('controlplane-minimal'));
+  await cluster.waitForAllReady(namespace);
 }
 
 /** Kinds alone, of which some take their data with them. */
-export async function bringUpKinds(cluster: Cluster, namespace: string): Promise<void> {
-  const goes = { deletionPolicy: 'Delete' };
-  await cluster.namespace(namespace);
-  await cluster.apply(namespace, sample('mariadb', goes), sample('memcached'), sample('keystone', goes));
-  await cluster.apply(namespace, sample('placement', goes), sample('barbican'));
-  await cluster.allReady(namespace);
+export async function deployStandaloneServices(cluster: UpgradeTestCluster, namespace: string): Promise<void> {
+  const deleteData = { deletionPolicy: 'Delete' };
+  await cluster.createNamespace(namespace);
+  await cluster.apply(
+    namespace,
+    loadSampleManifest('mariadb', deleteData),
+    loadSampleManifest('memcached'),
+    loadSampleManifest('keystone', deleteData),
+  );
+  await cluster.apply(namespace, loadSampleManifest('placement', deleteData), loadSampleManifest('barbican'));
+  await cluster.waitForAllReady(namespace);
 }
 
 /** How one process follows another. */
-interface Handover {
+interface ReplaceOptions {
   /** The next is up before the other goes, as in the rollout of a Deployment; otherwise one goes, then the next comes. */
   readonly rolling?: boolean;
   /** A resource is not expected to become Ready. */
   readonly staysUnready?: boolean;
   /** Done while neither runs. */
-  readonly between?: () => Promise<void>;
+  readonly whileStopped?: () => Promise<void>;
 }
 
 /** One version is put over another, as people are told to: its definitions first, then its Pod. */
-export async function handOver(
-  cluster: Cluster,
-  from: Operator,
-  to: Version,
-  { rolling = false, staysUnready = false, between }: Handover = {},
-): Promise<Operator> {
+export async function replaceOperator(
+  cluster: UpgradeTestCluster,
+  from: VersionedOperatorProcess,
+  to: OperatorVersion,
+  { rolling = false, staysUnready = false, whileStopped }: ReplaceOptions = {},
+): Promise<VersionedOperatorProcess> {
   if (!rolling) expect(await from.stop()).toBe(0);
-  await between?.();
-  await cluster.install(to);
-  const next = cluster.run(to);
+  await whileStopped?.();
+  await cluster.installCrds(to);
+  const next = cluster.startOperator(to);
   if (rolling) {
-    await cluster.until(`${to.name} is up`, () => next.isUp());
-    expect(cluster.holder).toContain(from.mark);
+    await cluster.waitFor(`${to.name} is up`, () => next.isReady());
+    expect(cluster.leaseHolder).toContain(from.leaseIdentityPart);
     expect(await from.stop()).toBe(0);
   }
-  await cluster.leads(next);
-  await (staysUnready ? cluster.idle(next) : cluster.settled(next));
+  await cluster.waitForLeader(next);
+  await (staysUnready ? cluster.waitForIdle(next) : cluster.waitForSettled(next));
   expect(next.errors).toEqual([]);
   return next;
 }
 
 /** Lists the harmful events. Rollouts are allowed between different versions, but not when a build replaces itself. */
-export function upgradeHarm(events: readonly StoreEvent[]): string[] {
-  return harmIn(baseline === current ? events : withoutRollouts(events));
+export function findUpgradeDisruptions(events: readonly StoreEvent[]): string[] {
+  return findDisruptions(baselineOperatorVersion === currentOperatorVersion ? events : withoutRolloutEvents(events));
 }
 
 /** Replaces the operator and checks that it causes no harm. */
-export async function handOverUnnoticed(
-  cluster: Cluster,
-  from: Operator,
-  to: Version,
-  how: Handover = {},
-): Promise<Operator> {
-  const { now } = cluster;
-  const before = memoryOf(cluster.resources());
-  const next = await handOver(cluster, from, to, how);
-  expect(upgradeHarm(cluster.since(now))).toEqual([]);
-  if (baseline === current) expect(memoryOf(cluster.resources())).toMatchObject(before);
+export async function replaceOperatorWithoutDisruption(
+  cluster: UpgradeTestCluster,
+  from: VersionedOperatorProcess,
+  to: OperatorVersion,
+  options: ReplaceOptions = {},
+): Promise<VersionedOperatorProcess> {
+  const { eventCount } = cluster;
+  const before = getPersistedStates(cluster.resources());
+  const next = await replaceOperator(cluster, from, to, options);
+  expect(findUpgradeDisruptions(cluster.eventsSince(eventCount))).toEqual([]);
+  if (baselineOperatorVersion === currentOperatorVersion)
+    expect(getPersistedStates(cluster.resources())).toMatchObject(before);
   return next;
 }
 
 /** What of a resource outlives it. */
-export function keptOf(cluster: Cluster, owner: string, namespace: string) {
+export function listRetainedObjects(cluster: UpgradeTestCluster, owner: string, namespace: string) {
   return cluster
     .contents(namespace)
     .filter(({ metadata }) => metadata.annotations?.[Annotation.owner] === owner)
     .filter(({ metadata }) => metadata.ownerReferences === undefined)
-    .map((object) => ({ name: nameOf(object), uid: object.metadata.uid, data: object['data'] }));
+    .map((object) => ({ name: qualifiedNameOf(object), uid: object.metadata.uid, data: object['data'] }));
 }
 
-export function made(kind: string, events: readonly StoreEvent[]): string[] {
-  return events.flatMap(({ type, object }) => (type === 'ADDED' && object.kind === kind ? [nameOf(object)] : []));
+export function listCreatedObjects(kind: string, events: readonly StoreEvent[]): string[] {
+  return events.flatMap(({ type, object }) =>
+    type === 'ADDED' && object.kind === kind ? [qualifiedNameOf(object)] : [],
+  );
 }

@@ -1,54 +1,54 @@
 import { expect, it } from 'vitest';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import { byTier } from '../support/tier.ts';
-import { twiceIn, withoutRollouts } from './harm.ts';
-import { sample } from './samples.ts';
+import { findRepeatedWork, withoutRolloutEvents } from './harm.ts';
+import { loadSampleManifest } from './samples.ts';
 import {
-  bringUpCloud,
-  bringUpKinds,
-  handOver,
-  handOverUnnoticed,
-  keptOf,
-  made,
-  onCluster,
-  upgradeHarm,
+  deployControlPlane,
+  deployStandaloneServices,
+  replaceOperator,
+  replaceOperatorWithoutDisruption,
+  listRetainedObjects,
+  listCreatedObjects,
+  withUpgradeTestCluster,
+  findUpgradeDisruptions,
 } from './story.ts';
-import { baseline, current } from './version.ts';
+import { baselineOperatorVersion, currentOperatorVersion } from './version.ts';
 
-const harmBesidesReadiness = (events: readonly StoreEvent[]): string[] =>
-  upgradeHarm(events).filter((harm) => !harm.includes('was not Ready'));
+const disruptionsExceptReadiness = (events: readonly StoreEvent[]): string[] =>
+  findUpgradeDisruptions(events).filter((disruption) => !disruption.includes('was not Ready'));
 
 it.concurrent('an upgrade and a rollback of the operator rerun no Job and keep all data', () =>
-  onCluster(async (cluster) => {
-    await cluster.install(baseline);
-    let operator = cluster.run(baseline);
-    await Promise.all([bringUpCloud(cluster, 'cloud'), bringUpKinds(cluster, 'kinds')]);
-    await cluster.settled(operator);
+  withUpgradeTestCluster(async (cluster) => {
+    await cluster.installCrds(baselineOperatorVersion);
+    let operator = cluster.startOperator(baselineOperatorVersion);
+    await Promise.all([deployControlPlane(cluster, 'cloud'), deployStandaloneServices(cluster, 'kinds')]);
+    await cluster.waitForSettled(operator);
 
-    operator = await handOverUnnoticed(cluster, operator, current, { rolling: true });
-    const retained = keptOf(cluster, 'Barbican/barbican', 'kinds');
+    operator = await replaceOperatorWithoutDisruption(cluster, operator, currentOperatorVersion, { rolling: true });
+    const retained = listRetainedObjects(cluster, 'Barbican/barbican', 'kinds');
     expect(retained.map(({ name }) => name)).toContain('Secret/kinds/barbican-kek');
     await cluster.remove('Barbican', 'kinds', 'barbican');
 
     // One version adopts the data that the other retained.
-    operator = await handOverUnnoticed(cluster, operator, baseline);
-    let { now } = cluster;
-    await cluster.apply('kinds', sample('barbican'));
-    await cluster.allReady();
-    expect(keptOf(cluster, 'Barbican/barbican', 'kinds')).toEqual(retained);
-    expect(made('Job', cluster.since(now))).toEqual([]);
+    operator = await replaceOperatorWithoutDisruption(cluster, operator, baselineOperatorVersion);
+    let { eventCount } = cluster;
+    await cluster.apply('kinds', loadSampleManifest('barbican'));
+    await cluster.waitForAllReady();
+    expect(listRetainedObjects(cluster, 'Barbican/barbican', 'kinds')).toEqual(retained);
+    expect(listCreatedObjects('Job', cluster.eventsSince(eventCount))).toEqual([]);
 
     // Without a status, the new version has only the checkpoints that the old version wrote.
-    now = cluster.now;
-    await handOver(cluster, operator, current, { between: () => cluster.loseStatuses() });
-    expect(harmBesidesReadiness(cluster.since(now))).toEqual([]);
+    eventCount = cluster.eventCount;
+    await replaceOperator(cluster, operator, currentOperatorVersion, { whileStopped: () => cluster.clearStatuses() });
+    expect(disruptionsExceptReadiness(cluster.eventsSince(eventCount))).toEqual([]);
 
     await cluster.remove('Placement', 'kinds', 'placement');
-    expect(made('Job', cluster.since(now))).toEqual([
+    expect(listCreatedObjects('Job', cluster.eventsSince(eventCount))).toEqual([
       'Job/kinds/placement-endpoint-remove',
       'Job/kinds/placement-db-drop',
     ]);
-    expect(keptOf(cluster, 'Placement/placement', 'kinds')).toEqual([]);
+    expect(listRetainedObjects(cluster, 'Placement/placement', 'kinds')).toEqual([]);
   }),
 );
 
@@ -66,42 +66,47 @@ const killPoints = byTier({
 });
 
 it.concurrent('one version completes a deployment that the other started, and runs each Job once', () =>
-  onCluster(async (cluster) => {
-    await cluster.namespace('cloud');
-    let [version, next] = [baseline, current];
-    await cluster.install(version);
-    await cluster.apply('cloud', sample('controlplane-minimal'));
+  withUpgradeTestCluster(async (cluster) => {
+    await cluster.createNamespace('cloud');
+    let [version, next] = [baselineOperatorVersion, currentOperatorVersion];
+    await cluster.installCrds(version);
+    await cluster.apply('cloud', loadSampleManifest('controlplane-minimal'));
     for (const killPoint of killPoints) {
-      await cluster.killsAt(cluster.run(version), killPoint);
+      await cluster.killAtEvent(cluster.startOperator(version), killPoint);
       [version, next] = [next, version];
-      await cluster.install(version);
+      await cluster.installCrds(version);
     }
-    await cluster.settled(cluster.run(version));
-    expect(made('Job', cluster.since(0))).toContain('Job/cloud/cloud-nova-cell-setup');
-    expect(twiceIn(withoutRollouts(cluster.since(0)))).toEqual([]);
+    await cluster.waitForSettled(cluster.startOperator(version));
+    expect(listCreatedObjects('Job', cluster.eventsSince(0))).toContain('Job/cloud/cloud-nova-cell-setup');
+    expect(findRepeatedWork(withoutRolloutEvents(cluster.eventsSince(0)))).toEqual([]);
   }),
 );
 
 it.concurrent('an upgrade keeps a Job that is waiting for its image', () =>
-  onCluster(async (cluster) => {
-    await cluster.install(baseline);
-    const operator = cluster.run(baseline);
-    await cluster.namespace('kinds');
-    await cluster.apply('kinds', sample('mariadb'), sample('memcached'), sample('keystone'));
-    await cluster.settled(operator);
+  withUpgradeTestCluster(async (cluster) => {
+    await cluster.installCrds(baselineOperatorVersion);
+    const operator = cluster.startOperator(baselineOperatorVersion);
+    await cluster.createNamespace('kinds');
+    await cluster.apply(
+      'kinds',
+      loadSampleManifest('mariadb'),
+      loadSampleManifest('memcached'),
+      loadSampleManifest('keystone'),
+    );
+    await cluster.waitForSettled(operator);
     const image = cluster.imageOfJob('kinds', 'keystone-db-sync');
-    await cluster.apply('kinds', sample('keystone', { image: 'quay.io/openstack.kolla/keystone:missing' }));
-    await cluster.until(
+    await cluster.apply('kinds', loadSampleManifest('keystone', { image: 'quay.io/openstack.kolla/keystone:missing' }));
+    await cluster.waitFor(
       'the Job waits for its image',
       () => cluster.reasonOf('Keystone', 'kinds', 'keystone') === 'ImagePullBackOff',
     );
 
-    const { now } = cluster;
-    const next = await handOver(cluster, operator, current, { staysUnready: true });
-    expect(harmBesidesReadiness(cluster.since(now))).toEqual([]);
+    const { eventCount } = cluster;
+    const next = await replaceOperator(cluster, operator, currentOperatorVersion, { staysUnready: true });
+    expect(disruptionsExceptReadiness(cluster.eventsSince(eventCount))).toEqual([]);
 
-    await cluster.apply('kinds', sample('keystone'));
-    await cluster.settled(next);
+    await cluster.apply('kinds', loadSampleManifest('keystone'));
+    await cluster.waitForSettled(next);
     expect(cluster.imageOfJob('kinds', 'keystone-db-sync')).toBe(image);
   }),
 );

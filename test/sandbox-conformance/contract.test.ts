@@ -1,19 +1,19 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { Target } from './http.ts';
-import { sandboxTarget } from './sandbox.ts';
-import { subjects } from './scenarios/index.ts';
-import { check, prepared } from './suite.ts';
+import type { ApiServerTarget } from './http.ts';
+import { startSandboxTarget } from './sandbox.ts';
+import { conformanceSuites } from './scenarios/index.ts';
+import { checkConformance, withConformanceSetup } from './suite.ts';
 import { readTranscript } from './transcript.ts';
 
 /** What a real API server answered, asked of the sandbox. */
-let target: Target;
+let target: ApiServerTarget;
 let finish = (): void => {};
 let done: Promise<void>;
 
 beforeAll(async () => {
-  target = await sandboxTarget();
+  target = await startSandboxTarget();
   await new Promise<void>((ready) => {
-    done = prepared(target, () => {
+    done = withConformanceSetup(target, () => {
       ready();
       return new Promise<void>((resolve) => (finish = resolve));
     });
@@ -26,10 +26,10 @@ afterAll(async () => {
   await target.close();
 });
 
-it.each(subjects.map((subject) => [subject.name, subject] as const))(
+it.each(conformanceSuites.map((suite) => [suite.name, suite] as const))(
   '%s: every answer is that of a real API server',
-  async (name, subject) => {
-    const { failures, requests } = await check(target, subject, readTranscript(name), true);
+  async (name, suite) => {
+    const { failures, requests } = await checkConformance(target, suite, readTranscript(name), true);
     expect(requests).toBeGreaterThan(0);
     expect(failures.slice(0, 20)).toEqual([]);
   },

@@ -1,22 +1,24 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'yaml';
-import type { Target } from './http.ts';
-import { schemas } from './schemas.ts';
+import type { ApiServerTarget } from './http.ts';
+import { testCrdSchemas } from './schemas.ts';
 
 /** Runs with the project's own kinds on the server, and with those that the scenarios want; the latter go afterwards. */
-export async function withDefinitions<T>(target: Target, run: () => Promise<T>): Promise<T> {
-  const temporary = Object.entries(schemas).map(([kind, { schema, ...rest }]) => definitionOf(kind, schema, rest));
-  for (const definition of [...own(), ...temporary]) await install(target, definition);
+export async function withTestCrds<T>(target: ApiServerTarget, run: () => Promise<T>): Promise<T> {
+  const temporary = Object.entries(testCrdSchemas).map(([kind, { schema, ...rest }]) =>
+    buildTestCrd(kind, schema, rest),
+  );
+  for (const definition of [...readOperatorCrds(), ...temporary]) await installCrd(target, definition);
   try {
     return await run();
   } finally {
     for (const { metadata } of temporary)
-      await target.send({ method: 'DELETE', path: `${PATH}/${metadata.name}`, headers: {} });
+      await target.send({ method: 'DELETE', path: `${CRD_PATH}/${metadata.name}`, headers: {} });
   }
 }
 
-export interface Definition {
+export interface CrdManifest {
   readonly metadata: { readonly name: string };
   readonly spec: {
     readonly group: string;
@@ -25,10 +27,16 @@ export interface Definition {
   };
 }
 
-export const GROUP = 'contract.example.com';
+export const TEST_API_GROUP = 'contract.example.com';
 
 /** A CustomResourceDefinition of one version, with the status subresource unless `more` says otherwise. */
-export function definitionOf(kind: string, schema: object, more: object = {}, group = GROUP, scope = 'Namespaced') {
+export function buildTestCrd(
+  kind: string,
+  schema: object,
+  versionOverrides: object = {},
+  group = TEST_API_GROUP,
+  scope = 'Namespaced',
+) {
   const plural = `${kind.toLowerCase()}s`;
   const version = {
     name: 'v1',
@@ -36,7 +44,7 @@ export function definitionOf(kind: string, schema: object, more: object = {}, gr
     storage: true,
     subresources: { status: {} },
     schema: { openAPIV3Schema: schema },
-    ...more,
+    ...versionOverrides,
   };
   return {
     apiVersion: 'apiextensions.k8s.io/v1',
@@ -46,24 +54,24 @@ export function definitionOf(kind: string, schema: object, more: object = {}, gr
   };
 }
 
-const PATH = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+const CRD_PATH = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 
-function own(): Definition[] {
+function readOperatorCrds(): CrdManifest[] {
   const folder = new URL('../../crds/', import.meta.url);
   const files = readdirSync(folder).filter((name) => name !== 'kustomization.yaml');
-  return files.map((name) => parse(readFileSync(new URL(name, folder), 'utf8')) as Definition);
+  return files.map((name) => parse(readFileSync(new URL(name, folder), 'utf8')) as CrdManifest);
 }
 
 /** As it is now in the tree, whatever was there before. A server that refuses it fails in the scenarios. */
-async function install(target: Target, definition: Definition): Promise<void> {
+async function installCrd(target: ApiServerTarget, definition: CrdManifest): Promise<void> {
   const { name } = definition.metadata;
   const headers = { 'Content-Type': 'application/json' };
-  const created = await target.send({ method: 'POST', path: PATH, headers, body: JSON.stringify(definition) });
+  const created = await target.send({ method: 'POST', path: CRD_PATH, headers, body: JSON.stringify(definition) });
   if (created.status === 409) {
     const body = JSON.stringify({ spec: definition.spec });
     await target.send({
       method: 'PATCH',
-      path: `${PATH}/${name}`,
+      path: `${CRD_PATH}/${name}`,
       headers: { 'Content-Type': 'application/merge-patch+json' },
       body,
     });
@@ -72,8 +80,8 @@ async function install(target: Target, definition: Definition): Promise<void> {
     return;
   }
   const { group, names, versions } = definition.spec;
-  const list = `/apis/${group}/${versions[0]!.name}/${names.plural}`;
-  const last = Date.now() + target.patienceMs;
-  while ((await target.send({ method: 'GET', path: list, headers: {} })).status !== 200 && Date.now() < last)
-    await pause(50);
+  const listPath = `/apis/${group}/${versions[0]!.name}/${names.plural}`;
+  const deadline = Date.now() + target.waitTimeoutMs;
+  while ((await target.send({ method: 'GET', path: listPath, headers: {} })).status !== 200 && Date.now() < deadline)
+    await sleep(50);
 }

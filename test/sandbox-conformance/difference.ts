@@ -1,6 +1,6 @@
-import type { Exchange } from './play.ts';
+import type { HttpExchange } from './play.ts';
 
-export interface Difference {
+export interface ResponseDifference {
   /** Where in the response, such as `body.metadata.generation`. */
   readonly path: string;
   readonly expected: unknown;
@@ -8,19 +8,19 @@ export interface Difference {
 }
 
 /** What differs between the response of a transcript and the one just heard. An absent value is undefined. */
-export function differencesIn(expected: Exchange, got: Exchange): Difference[] {
-  return [...compare(expected.response, got.response, '')];
+export function diffResponses(expected: HttpExchange, actual: HttpExchange): ResponseDifference[] {
+  return [...compare(expected.response, actual.response, '')];
 }
 
-function* compare(expected: unknown, got: unknown, path: string): Generator<Difference> {
-  if (Array.isArray(expected) && Array.isArray(got)) {
-    const length = Math.max(expected.length, got.length);
-    for (let i = 0; i < length; i++) yield* compare(expected[i], got[i], `${path}[${i}]`);
-  } else if (isRecord(expected) && isRecord(got)) {
-    for (const key of new Set([...Object.keys(expected), ...Object.keys(got)])) {
-      yield* compare(expected[key], got[key], path === '' ? key : `${path}.${key}`);
+function* compare(expected: unknown, actual: unknown, path: string): Generator<ResponseDifference> {
+  if (Array.isArray(expected) && Array.isArray(actual)) {
+    const length = Math.max(expected.length, actual.length);
+    for (let i = 0; i < length; i++) yield* compare(expected[i], actual[i], `${path}[${i}]`);
+  } else if (isRecord(expected) && isRecord(actual)) {
+    for (const key of new Set([...Object.keys(expected), ...Object.keys(actual)])) {
+      yield* compare(expected[key], actual[key], path === '' ? key : `${path}.${key}`);
     }
-  } else if (!Object.is(expected, got)) yield { path, expected, got };
+  } else if (!Object.is(expected, actual)) yield { path, expected, got: actual };
 }
 
 function isRecord(value: unknown): value is Record<string, unknown> {

@@ -1,14 +1,14 @@
-import { Agent as HttpAgent, request as overHttp, type IncomingMessage } from 'node:http';
-import { Agent as HttpsAgent, request as overHttps } from 'node:https';
+import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http';
+import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 
 /** An API server to speak to, as plainly as can be: nothing is tried again, nothing is understood. */
-export interface Target {
+export interface ApiServerTarget {
   readonly name: string;
-  send(request: HttpRequest): Promise<HttpAnswer>;
+  send(request: HttpRequest): Promise<HttpResponse>;
   /** Resolves with the head of the answer. */
   open(request: HttpRequest): Promise<HttpStream>;
   /** How long a condition may take to come true. */
-  readonly patienceMs: number;
+  readonly waitTimeoutMs: number;
   close(): Promise<void>;
 }
 
@@ -19,52 +19,55 @@ export interface HttpRequest {
   readonly body?: string | undefined;
 }
 
-export interface HttpHead {
+export interface HttpResponseHead {
   readonly status: number;
   readonly contentType: string;
   readonly warnings: readonly string[];
 }
 
-export interface HttpAnswer extends HttpHead {
+export interface HttpResponse extends HttpResponseHead {
   readonly text: string;
 }
 
-export interface HttpStream extends HttpHead {
+export interface HttpStream extends HttpResponseHead {
   /** Whole lines that have arrived so far. */
   readonly lines: readonly string[];
   readonly ended: boolean;
   close(): void;
 }
 
-export interface Access {
+export interface ConnectionOptions {
   readonly url: string;
   readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string };
 }
 
-const DEADLINE_MS = 40_000;
+const REQUEST_TIMEOUT_MS = 40_000;
 
-export function connectTo({ url, tls }: Access): Pick<Target, 'send' | 'open'> & { end(): void } {
+export function createHttpConnection({
+  url,
+  tls,
+}: ConnectionOptions): Pick<ApiServerTarget, 'send' | 'open'> & { end(): void } {
   const agent = tls === undefined ? new HttpAgent({ keepAlive: true }) : new HttpsAgent({ keepAlive: true, ...tls });
   return {
     send: async (request) => {
-      const answer = await begin(request);
+      const response = await startRequest(request);
       const chunks: Buffer[] = [];
-      for await (const chunk of answer) chunks.push(chunk as Buffer);
-      return { ...headOf(answer), text: Buffer.concat(chunks).toString() };
+      for await (const chunk of response) chunks.push(chunk as Buffer);
+      return { ...responseHead(response), text: Buffer.concat(chunks).toString() };
     },
     open: async (request) => {
-      const answer = await begin(request);
+      const response = await startRequest(request);
       const lines: string[] = [];
-      const stream = { ...headOf(answer), lines, ended: false, close: () => void answer.destroy() };
-      let rest = '';
-      answer.on('data', (chunk: Buffer) => {
-        const parts = (rest + chunk.toString()).split('\n');
-        rest = parts.pop() ?? '';
+      const stream = { ...responseHead(response), lines, ended: false, close: () => void response.destroy() };
+      let partialLine = '';
+      response.on('data', (chunk: Buffer) => {
+        const parts = (partialLine + chunk.toString()).split('\n');
+        partialLine = parts.pop() ?? '';
         lines.push(...parts.filter((line) => line !== ''));
       });
-      answer.on('error', () => {});
-      answer.on('close', () => {
-        if (rest !== '') lines.push(rest);
+      response.on('error', () => {});
+      response.on('close', () => {
+        if (partialLine !== '') lines.push(partialLine);
         stream.ended = true;
       });
       return stream;
@@ -72,23 +75,25 @@ export function connectTo({ url, tls }: Access): Pick<Target, 'send' | 'open'> &
     end: () => agent.destroy(),
   };
 
-  function begin({ method, path, headers, body }: HttpRequest): Promise<IncomingMessage> {
+  function startRequest({ method, path, headers, body }: HttpRequest): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
-      const start = tls === undefined ? overHttp : overHttps;
+      const sendRequest = tls === undefined ? httpRequest : httpsRequest;
       const length = body === undefined ? {} : { 'Content-Length': String(Buffer.byteLength(body)) };
-      const outgoing = start(
+      const outgoing = sendRequest(
         new URL(url + encodeURI(path)),
         { method, agent, headers: { ...headers, ...length } },
         resolve,
       );
-      outgoing.setTimeout(DEADLINE_MS, () => outgoing.destroy(new Error(`no answer within ${DEADLINE_MS / 1000} s`)));
+      outgoing.setTimeout(REQUEST_TIMEOUT_MS, () =>
+        outgoing.destroy(new Error(`no answer within ${REQUEST_TIMEOUT_MS / 1000} s`)),
+      );
       outgoing.once('error', reject);
       outgoing.end(body);
     });
   }
 }
 
-function headOf({ statusCode, headers, headersDistinct }: IncomingMessage): HttpHead {
+function responseHead({ statusCode, headers, headersDistinct }: IncomingMessage): HttpResponseHead {
   return {
     status: statusCode ?? 0,
     contentType: headers['content-type'] ?? '',

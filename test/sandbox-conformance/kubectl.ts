@@ -11,10 +11,10 @@ import { join } from 'node:path';
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { format, resolveConfig } from 'prettier';
-import { prepared } from './suite.ts';
-import { realTarget } from './target.ts';
+import { withConformanceSetup } from './suite.ts';
+import { connectToRealApiServer } from './target.ts';
 
-interface Sent {
+interface RecordedRequest {
   readonly method: string;
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
@@ -24,52 +24,66 @@ interface Sent {
 
 const [kubeconfig = '', kubectl = ''] = process.argv.slice(2);
 const namespace = 'contract-kubectl';
-const target = realTarget(kubeconfig);
+const target = connectToRealApiServer(kubeconfig);
 const folder = mkdtempSync(join(tmpdir(), 'contract-kubectl-'));
-const sent: Sent[] = [];
+const recorded: RecordedRequest[] = [];
 /** Versions and uids → how a later request names them. */
-const known = new Map<string, string>();
+const placeholders = new Map<string, string>();
 
 const server = createServer((request, response) => {
   const chunks: Buffer[] = [];
   request.on('data', (chunk: Buffer) => void chunks.push(chunk));
   request.on(
     'end',
-    () => void pass(request.method ?? '', request.url ?? '', request.headers, Buffer.concat(chunks).toString()),
+    () => void forward(request.method ?? '', request.url ?? '', request.headers, Buffer.concat(chunks).toString()),
   );
 
-  async function pass(method: string, path: string, given: Record<string, unknown>, body: string): Promise<void> {
+  async function forward(
+    method: string,
+    path: string,
+    requestHeaders: Record<string, unknown>,
+    body: string,
+  ): Promise<void> {
     const headers: Record<string, string> = {};
     for (const name of ['accept', 'content-type', 'user-agent']) {
-      if (typeof given[name] === 'string')
-        headers[name] = name === 'accept' ? withoutProtobuf(given[name]) : given[name];
+      if (typeof requestHeaders[name] === 'string')
+        headers[name] = name === 'accept' ? withoutProtobuf(requestHeaders[name]) : requestHeaders[name];
     }
-    const answer = await target.send({ method, path, headers, ...(body === '' ? {} : { body }) });
+    const upstream = await target.send({ method, path, headers, ...(body === '' ? {} : { body }) });
     if (/^\/apis?\/.*namespaces\//.test(path) && !path.includes('watch=true'))
-      keep(method, path, headers, body, answer.text);
-    response.writeHead(answer.status, { 'content-type': answer.contentType });
-    response.end(answer.text);
+      recordRequest(method, path, headers, body, upstream.text);
+    response.writeHead(upstream.status, { 'content-type': upstream.contentType });
+    response.end(upstream.text);
   }
 });
 
-function keep(method: string, path: string, headers: Record<string, string>, body: string, answer: string): void {
-  const as = `r${sent.length + 1}`;
-  const named = (text: string): string =>
-    [...known].reduce((result, [value, name]) => result.replaceAll(value, name), text.replaceAll(namespace, '{ns}'));
-  const program = (headers['user-agent'] ?? '').replace(/\/.*/, '/v1 (suite)');
+function recordRequest(
+  method: string,
+  path: string,
+  headers: Record<string, string>,
+  body: string,
+  responseText: string,
+): void {
+  const as = `r${recorded.length + 1}`;
+  const withPlaceholders = (text: string): string =>
+    [...placeholders].reduce(
+      (result, [value, name]) => result.replaceAll(value, name),
+      text.replaceAll(namespace, '{ns}'),
+    );
+  const userAgent = (headers['user-agent'] ?? '').replace(/\/.*/, '/v1 (suite)');
   const accept = headers['accept'] === undefined ? {} : { Accept: headers['accept'] };
   const type = headers['content-type'] === undefined ? {} : { 'Content-Type': headers['content-type'] };
-  sent.push({
+  recorded.push({
     method,
-    path: named(decodeURIComponent(path)),
-    headers: { ...accept, ...type, 'User-Agent': program },
-    ...(body === '' ? {} : { body: JSON.parse(named(body)) as unknown }),
+    path: withPlaceholders(decodeURIComponent(path)),
+    headers: { ...accept, ...type, 'User-Agent': userAgent },
+    ...(body === '' ? {} : { body: JSON.parse(withPlaceholders(body)) as unknown }),
     as,
   });
-  const { metadata } = JSON.parse(answer) as { metadata?: { uid?: string; resourceVersion?: string } };
+  const { metadata } = JSON.parse(responseText) as { metadata?: { uid?: string; resourceVersion?: string } };
   if (metadata?.uid === undefined) return;
-  known.set(metadata.uid, `{uid:${as}}`);
-  known.set(`"resourceVersion":"${metadata.resourceVersion}"`, `"resourceVersion":"{rv:${as}}"`);
+  placeholders.set(metadata.uid, `{uid:${as}}`);
+  placeholders.set(`"resourceVersion":"${metadata.resourceVersion}"`, `"resourceVersion":"{rv:${as}}"`);
 }
 
 /** It takes JSON as well, and JSON is what can be compared. */
@@ -78,7 +92,7 @@ function withoutProtobuf(accept: string): string {
   return kept.length === 0 ? 'application/json' : kept.join();
 }
 
-const file = (name: string, object: object): string => {
+const writeManifest = (name: string, object: object): string => {
   const path = join(folder, `${name}.json`);
   writeFileSync(path, JSON.stringify(object));
   return path;
@@ -109,9 +123,9 @@ writeFileSync(editor, '#!/bin/sh\nsed -i "s/two/three/" "$1"\n');
 chmodSync(editor, 0o755);
 
 const commands: readonly (readonly string[])[] = [
-  ['apply', '-f', file('a1', configMap({ k: 'one' }))],
-  ['apply', '-f', file('a1', configMap({ k: 'one' }))],
-  ['apply', '-f', file('a2', configMap({ k: 'two', l: 'x' }))],
+  ['apply', '-f', writeManifest('a1', configMap({ k: 'one' }))],
+  ['apply', '-f', writeManifest('a1', configMap({ k: 'one' }))],
+  ['apply', '-f', writeManifest('a2', configMap({ k: 'two', l: 'x' }))],
   ['get', 'configmap', 'a'],
   ['get', 'configmap', 'a', '-o', 'yaml'],
   ['get', 'configmaps', '--field-selector', 'metadata.name=a', '-o', 'wide'],
@@ -125,9 +139,9 @@ const commands: readonly (readonly string[])[] = [
   ['patch', 'configmap', 'a', '--type', 'json', '-p', '[{"op":"remove","path":"/data/m"}]'],
   ['patch', 'configmap', 'a', '-p', '{"data":{"n":"1"}}'],
   ['describe', 'configmap', 'a'],
-  ['diff', '-f', file('a3', configMap({ k: 'four' }))],
-  ['apply', '--server-side', '-f', file('a4', configMap({ k: 'three', l: 'x' }))],
-  ['apply', '--server-side', '--field-manager', 'other', '-f', file('a5', configMap({ k: 'five' }))],
+  ['diff', '-f', writeManifest('a3', configMap({ k: 'four' }))],
+  ['apply', '--server-side', '-f', writeManifest('a4', configMap({ k: 'three', l: 'x' }))],
+  ['apply', '--server-side', '--field-manager', 'other', '-f', writeManifest('a5', configMap({ k: 'five' }))],
   [
     'apply',
     '--server-side',
@@ -135,20 +149,20 @@ const commands: readonly (readonly string[])[] = [
     'other',
     '--force-conflicts',
     '-f',
-    file('a5', configMap({ k: 'five' })),
+    writeManifest('a5', configMap({ k: 'five' })),
   ],
-  ['create', '-f', file('s1', secret({ k: 'v' }))],
-  ['create', '-f', file('s1', secret({ k: 'v' }))],
-  ['replace', '-f', file('s2', secret({ k: 'w' }))],
+  ['create', '-f', writeManifest('s1', secret({ k: 'v' }))],
+  ['create', '-f', writeManifest('s1', secret({ k: 'v' }))],
+  ['replace', '-f', writeManifest('s2', secret({ k: 'w' }))],
   ['describe', 'secret', 's'],
-  ['delete', '-f', file('s2', secret({ k: 'w' })), '--wait=false'],
-  ['apply', '-f', file('svc', service)],
+  ['delete', '-f', writeManifest('s2', secret({ k: 'w' })), '--wait=false'],
+  ['apply', '-f', writeManifest('svc', service)],
   ['get', 'service', 'svc', '-o', 'json'],
   ['delete', 'service', 'svc', '--wait=false'],
-  ['apply', '-f', file('w1', widget({ size: 2 }))],
-  ['apply', '-f', file('w2', widget({ size: 4, color: 'blue' }))],
-  ['apply', '-f', file('w3', widget({ sise: 4 }))],
-  ['apply', '-f', file('w4', widget({ size: 44 }))],
+  ['apply', '-f', writeManifest('w1', widget({ size: 2 }))],
+  ['apply', '-f', writeManifest('w2', widget({ size: 4, color: 'blue' }))],
+  ['apply', '-f', writeManifest('w3', widget({ sise: 4 }))],
+  ['apply', '-f', writeManifest('w4', widget({ size: 44 }))],
   ['get', 'widgets'],
   ['get', 'widget', 'w', '-o', 'wide'],
   ['scale', 'widget', 'w', '--replicas', '5'],
@@ -156,16 +170,16 @@ const commands: readonly (readonly string[])[] = [
   ['patch', 'widget', 'w', '--subresource', 'status', '--type', 'merge', '-p', '{"status":{"ready":1}}'],
   ['describe', 'widget', 'w'],
   ['delete', 'widget', 'w', '--wait=false'],
-  ['apply', '-f', file('m1', memcached({}))],
-  ['apply', '-f', file('m2', memcached({ replica: 1 }))],
-  ['apply', '-f', file('m3', memcached({ replicas: 0 }))],
+  ['apply', '-f', writeManifest('m1', memcached({}))],
+  ['apply', '-f', writeManifest('m2', memcached({ replica: 1 }))],
+  ['apply', '-f', writeManifest('m3', memcached({ replicas: 0 }))],
   ['get', 'memcached', 'm'],
   ['delete', 'memcached', 'm', '--wait=false'],
   ['delete', 'configmap', 'a', '--wait=false'],
   ['get', 'configmap', 'a', '--ignore-not-found'],
 ];
 
-await prepared(target, async () => {
+await withConformanceSetup(target, async () => {
   await target.send({
     method: 'POST',
     path: '/api/v1/namespaces',
@@ -178,11 +192,11 @@ await prepared(target, async () => {
   const env = { ...process.env, EDITOR: editor, KUBECONFIG: '/dev/null' };
   try {
     for (const command of commands) {
-      const before = sent.length;
+      const before = recorded.length;
       await promisify(execFile)(kubectl, ['--server', url, '--namespace', namespace, ...command], { env }).catch(
         () => undefined,
       );
-      console.log(`${command.slice(0, 3).join(' ')}: ${sent.length - before} requests`);
+      console.log(`${command.slice(0, 3).join(' ')}: ${recorded.length - before} requests`);
     }
   } finally {
     server.close();
@@ -192,7 +206,7 @@ await prepared(target, async () => {
   }
 });
 await target.close();
-const out = new URL('./scenarios/kubectl.json', import.meta.url);
-const options = { ...(await resolveConfig(out)), parser: 'json' };
-writeFileSync(out, await format(JSON.stringify(sent), options));
-console.log(`${sent.length} requests`);
+const outputUrl = new URL('./scenarios/kubectl.json', import.meta.url);
+const options = { ...(await resolveConfig(outputUrl)), parser: 'json' };
+writeFileSync(outputUrl, await format(JSON.stringify(recorded), options));
+console.log(`${recorded.length} requests`);

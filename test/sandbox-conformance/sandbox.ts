@@ -1,18 +1,18 @@
 import { systemClock } from '../../src/runtime/system.ts';
-import { startHttp } from '../../src/sandbox/http/server.ts';
-import { seeded } from '../../src/sandbox/test-world.ts';
-import { startWorld } from '../../src/sandbox/world.ts';
-import { connectTo, type Target } from './http.ts';
+import { startSandboxHttpServer } from '../../src/sandbox/http/server.ts';
+import { seededRandom } from '../../src/sandbox/test-world.ts';
+import { startSimulatedCluster } from '../../src/sandbox/world.ts';
+import { createHttpConnection, type ApiServerTarget } from './http.ts';
 
 /** The sandbox's API on a free port of this machine, with its controllers. */
-export async function sandboxTarget(): Promise<Target> {
-  const world = startWorld({ clock: systemClock, random: seeded() });
-  const server = await startHttp({ world });
-  const connection = connectTo({ url: server.url });
+export async function startSandboxTarget(): Promise<ApiServerTarget> {
+  const world = startSimulatedCluster({ clock: systemClock, random: seededRandom() });
+  const server = await startSandboxHttpServer({ world });
+  const connection = createHttpConnection({ url: server.url });
   return {
     ...connection,
     name: 'the sandbox',
-    patienceMs: 8_000,
+    waitTimeoutMs: 8_000,
     close: async () => {
       connection.end();
       await server.close();

@@ -1,7 +1,7 @@
-const text = { type: 'string' };
+const stringSchema = { type: 'string' };
 
 /** The kinds of the suite's own group: one for structure, one for rules, one that keeps everything. */
-export const schemas: Readonly<Record<string, { readonly schema: object; readonly [more: string]: object }>> = {
+export const testCrdSchemas: Readonly<Record<string, { readonly schema: object; readonly [more: string]: object }>> = {
   Widget: {
     subresources: { status: {}, scale: { specReplicasPath: '.spec.size', statusReplicasPath: '.status.ready' } },
     additionalPrinterColumns: [
@@ -24,8 +24,8 @@ export const schemas: Readonly<Record<string, { readonly schema: object; readonl
             port: { 'x-kubernetes-int-or-string': true },
             when: { type: 'string', format: 'date-time' },
             note: { type: 'string', nullable: true },
-            plain: text,
-            tags: { type: 'array', 'x-kubernetes-list-type': 'set', maxItems: 3, items: text },
+            plain: stringSchema,
+            tags: { type: 'array', 'x-kubernetes-list-type': 'set', maxItems: 3, items: stringSchema },
             parts: {
               type: 'array',
               'x-kubernetes-list-type': 'map',
@@ -33,13 +33,13 @@ export const schemas: Readonly<Record<string, { readonly schema: object; readonl
               items: {
                 type: 'object',
                 required: ['name'],
-                properties: { name: text, count: { type: 'integer', default: 1 }, note: text },
+                properties: { name: stringSchema, count: { type: 'integer', default: 1 }, note: stringSchema },
               },
             },
             steps: {
               type: 'array',
               minItems: 1,
-              items: { type: 'object', properties: { run: text, retries: { type: 'integer', default: 2 } } },
+              items: { type: 'object', properties: { run: stringSchema, retries: { type: 'integer', default: 2 } } },
             },
             labels: { type: 'object', maxProperties: 3, additionalProperties: { type: 'string', maxLength: 5 } },
             limits: {
@@ -54,16 +54,20 @@ export const schemas: Readonly<Record<string, { readonly schema: object; readonl
               'x-kubernetes-preserve-unknown-fields': true,
               properties: { known: { type: 'integer' } },
             },
-            frozen: { type: 'object', 'x-kubernetes-map-type': 'atomic', additionalProperties: text },
+            frozen: { type: 'object', 'x-kubernetes-map-type': 'atomic', additionalProperties: stringSchema },
             nested: {
               type: 'object',
               default: {},
               properties: {
                 deep: { type: 'object', default: {}, properties: { level: { type: 'string', default: 'low' } } },
-                plain: text,
+                plain: stringSchema,
               },
             },
-            pair: { type: 'object', required: ['left', 'right'], properties: { left: text, right: text } },
+            pair: {
+              type: 'object',
+              required: ['left', 'right'],
+              properties: { left: stringSchema, right: stringSchema },
+            },
           },
         },
         status: {
@@ -78,7 +82,7 @@ export const schemas: Readonly<Record<string, { readonly schema: object; readonl
               items: {
                 type: 'object',
                 required: ['type', 'status'],
-                properties: { type: text, status: text, reason: text },
+                properties: { type: stringSchema, status: stringSchema, reason: stringSchema },
               },
             },
           },

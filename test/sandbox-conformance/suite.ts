@@ -1,103 +1,117 @@
 import { randomBytes } from 'node:crypto';
-import { withDefinitions } from './definitions.ts';
-import { differencesIn, type Difference } from './difference.ts';
-import type { Target } from './http.ts';
-import { play, type Exchange } from './play.ts';
-import type { Scenario, Subject } from './step.ts';
-import type { Transcript } from './transcript.ts';
+import { withTestCrds } from './definitions.ts';
+import { diffResponses, type ResponseDifference } from './difference.ts';
+import type { ApiServerTarget } from './http.ts';
+import { runConformanceScenario, type HttpExchange } from './play.ts';
+import type { ConformanceScenario, ConformanceSuite } from './step.ts';
+import type { ConformanceTranscript } from './transcript.ts';
 
 /** A request whose answer is not the recorded one. */
-export interface Failure {
+export interface ConformanceFailure {
   readonly scenario: string;
   readonly step: number;
   readonly request: string;
-  readonly differences: readonly Difference[];
+  readonly differences: readonly ResponseDifference[];
 }
 
-export interface Outcome {
-  readonly subject: string;
+export interface ConformanceResult {
+  readonly suite: string;
   readonly requests: number;
-  readonly failures: readonly Failure[];
+  readonly failures: readonly ConformanceFailure[];
   /** Requests that the sandbox refuses on purpose, and why. */
   readonly refused: readonly string[];
 }
 
 /** What a server answers to a subject. */
-export async function record(target: Target, subject: Subject): Promise<Transcript> {
-  const played = await inTurns(subject.scenarios, (scenario) => playAlone(target, subject, scenario));
-  return Object.fromEntries(subject.scenarios.map(({ name }, index) => [name, played[index]!]));
+export async function recordTranscript(
+  target: ApiServerTarget,
+  suite: ConformanceSuite,
+): Promise<ConformanceTranscript> {
+  const exchanges = await mapConcurrently(suite.scenarios, (scenario) => runInNewNamespace(target, suite, scenario));
+  return Object.fromEntries(suite.scenarios.map(({ name }, index) => [name, exchanges[index]!]));
 }
 
 /** How a server's answers differ from a transcript. `mayRefuse`: what a scenario marks as refused has to be refused. */
-export async function check(
-  target: Target,
-  subject: Subject,
-  transcript: Transcript,
-  mayRefuse: boolean,
-): Promise<Outcome> {
-  const heard = await record(target, subject);
-  const failures: Failure[] = [];
+export async function checkConformance(
+  target: ApiServerTarget,
+  suite: ConformanceSuite,
+  transcript: ConformanceTranscript,
+  expectRejections: boolean,
+): Promise<ConformanceResult> {
+  const actualTranscript = await recordTranscript(target, suite);
+  const failures: ConformanceFailure[] = [];
   const refused: string[] = [];
   let requests = 0;
-  for (const { name } of subject.scenarios) {
+  for (const { name } of suite.scenarios) {
     const expected = transcript[name] ?? [];
-    const got = heard[name] ?? [];
-    for (let step = 0; step < Math.max(expected.length, got.length); step++) {
+    const actual = actualTranscript[name] ?? [];
+    for (let step = 0; step < Math.max(expected.length, actual.length); step++) {
       requests++;
-      const [wanted, answered] = [expected[step], got[step]];
-      const request = (answered ?? wanted)!.request;
-      if (mayRefuse && answered?.refused !== undefined) refused.push(`${request}: ${answered.refused}`);
+      const [expectedExchange, actualExchange] = [expected[step], actual[step]];
+      const request = (actualExchange ?? expectedExchange)!.request;
+      if (expectRejections && actualExchange?.refused !== undefined)
+        refused.push(`${request}: ${actualExchange.refused}`);
       const differences =
-        mayRefuse && answered?.refused !== undefined ? notRefused(answered) : between(wanted, answered);
+        expectRejections && actualExchange?.refused !== undefined
+          ? checkRejected(actualExchange)
+          : diffExchanges(expectedExchange, actualExchange);
       if (differences.length > 0) failures.push({ scenario: name, step: step + 1, request, differences });
     }
   }
-  return { subject: subject.name, requests, failures, refused };
+  return { suite: suite.name, requests, failures, refused };
 }
 
 /** Runs with the suite's own kinds in place. */
-export async function prepared<T>(target: Target, run: () => Promise<T>): Promise<T> {
-  return withDefinitions(target, run);
+export async function withConformanceSetup<T>(target: ApiServerTarget, run: () => Promise<T>): Promise<T> {
+  return withTestCrds(target, run);
 }
 
-const REFUSALS = new Set([406, 415, 501]);
+const UNSUPPORTED_STATUS_CODES = new Set([406, 415, 501]);
 
-function notRefused({ response: { status } }: Exchange): Difference[] {
-  return REFUSALS.has(status) ? [] : [{ path: 'status', expected: 'a refusal', got: status }];
+function checkRejected({ response: { status } }: HttpExchange): ResponseDifference[] {
+  return UNSUPPORTED_STATUS_CODES.has(status) ? [] : [{ path: 'status', expected: 'a refusal', got: status }];
 }
 
-function between(wanted: Exchange | undefined, answered: Exchange | undefined): Difference[] {
-  if (wanted !== undefined && answered !== undefined) {
-    if (requestOf(wanted) === requestOf(answered)) return differencesIn(wanted, answered);
-    return [{ path: 'request', expected: 'the one of the transcript: record again', got: answered.request }];
+function diffExchanges(
+  expectedExchange: HttpExchange | undefined,
+  actualExchange: HttpExchange | undefined,
+): ResponseDifference[] {
+  if (expectedExchange !== undefined && actualExchange !== undefined) {
+    if (serializeRequest(expectedExchange) === serializeRequest(actualExchange))
+      return diffResponses(expectedExchange, actualExchange);
+    return [{ path: 'request', expected: 'the one of the transcript: record again', got: actualExchange.request }];
   }
-  return [{ path: 'exchange', expected: wanted?.response.status, got: answered?.response.status }];
+  return [{ path: 'exchange', expected: expectedExchange?.response.status, got: actualExchange?.response.status }];
 }
 
-function requestOf({ response: _response, refused: _refused, ...request }: Exchange): string {
+function serializeRequest({ response: _response, refused: _refused, ...request }: HttpExchange): string {
   return JSON.stringify(request);
 }
 
-const AT_A_TIME = 6;
+const MAX_CONCURRENCY = 6;
 
 /** Several at a time; the results in order. */
-async function inTurns<T, R>(items: readonly T[], run: (item: T) => Promise<R>): Promise<R[]> {
+async function mapConcurrently<T, R>(items: readonly T[], run: (item: T) => Promise<R>): Promise<R[]> {
   const results: R[] = [];
   let next = 0;
-  const work = async (): Promise<void> => {
+  const worker = async (): Promise<void> => {
     while (next < items.length) {
       const index = next++;
       results[index] = await run(items[index]!);
     }
   };
-  await Promise.all(Array.from({ length: AT_A_TIME }, work));
+  await Promise.all(Array.from({ length: MAX_CONCURRENCY }, worker));
   return results;
 }
 
-async function playAlone(target: Target, subject: Subject, scenario: Scenario): Promise<Exchange[]> {
+async function runInNewNamespace(
+  target: ApiServerTarget,
+  suite: ConformanceSuite,
+  scenario: ConformanceScenario,
+): Promise<HttpExchange[]> {
   try {
-    return await play(target, scenario, `contract-${subject.name}-${randomBytes(4).toString('hex')}`);
+    return await runConformanceScenario(target, scenario, `contract-${suite.name}-${randomBytes(4).toString('hex')}`);
   } catch (error) {
-    throw new Error(`${subject.name} › ${scenario.name}, on ${target.name}`, { cause: error });
+    throw new Error(`${suite.name} › ${scenario.name}, on ${target.name}`, { cause: error });
   }
 }

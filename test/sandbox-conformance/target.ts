@@ -1,25 +1,25 @@
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
-import { connectTo, type Target } from './http.ts';
+import { createHttpConnection, type ApiServerTarget } from './http.ts';
 
 /** The API server that a kubeconfig with client certificates names. */
-export function realTarget(kubeconfig: string): Target {
+export function connectToRealApiServer(kubeconfig: string): ApiServerTarget {
   const config = parse(readFileSync(kubeconfig, 'utf8')) as Kubeconfig;
   const cluster = config.clusters[0]?.cluster;
   const user = config.users[0]?.user;
   if (cluster === undefined || user === undefined) throw new Error(`${kubeconfig} names no cluster or no user`);
   const tls = {
-    ca: decoded(cluster['certificate-authority-data']),
-    cert: decoded(user['client-certificate-data']),
-    key: decoded(user['client-key-data']),
+    ca: decodeBase64(cluster['certificate-authority-data']),
+    cert: decodeBase64(user['client-certificate-data']),
+    key: decodeBase64(user['client-key-data']),
   };
-  const connection = connectTo({ url: cluster.server, tls });
+  const connection = createHttpConnection({ url: cluster.server, tls });
   // A namespace can wait a long time for deletion, because earlier scenarios have queued their own namespaces.
-  const patienceMs = 180_000;
-  return { ...connection, name: 'the real server', patienceMs, close: () => Promise.resolve(connection.end()) };
+  const waitTimeoutMs = 180_000;
+  return { ...connection, name: 'the real server', waitTimeoutMs, close: () => Promise.resolve(connection.end()) };
 }
 
-function decoded(data: string): string {
+function decodeBase64(data: string): string {
   return Buffer.from(data, 'base64').toString();
 }
 

@@ -1,16 +1,16 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import type { Exchange } from './play.ts';
+import type { HttpExchange } from './play.ts';
 
 /** By the scenario's name. */
-export type Transcript = Readonly<Record<string, readonly Exchange[]>>;
+export type ConformanceTranscript = Readonly<Record<string, readonly HttpExchange[]>>;
 
 const folder = new URL('./transcripts/', import.meta.url);
 
-export function readTranscript(subject: string): Transcript {
-  return JSON.parse(readFileSync(new URL(`${subject}.json`, folder), 'utf8')) as Transcript;
+export function readTranscript(suiteName: string): ConformanceTranscript {
+  return JSON.parse(readFileSync(new URL(`${suiteName}.json`, folder), 'utf8')) as ConformanceTranscript;
 }
 
-export function writeTranscript(subject: string, transcript: Transcript): void {
+export function writeTranscript(suiteName: string, transcript: ConformanceTranscript): void {
   mkdirSync(folder, { recursive: true });
-  writeFileSync(new URL(`${subject}.json`, folder), `${JSON.stringify(transcript, null, 1)}\n`);
+  writeFileSync(new URL(`${suiteName}.json`, folder), `${JSON.stringify(transcript, null, 1)}\n`);
 }

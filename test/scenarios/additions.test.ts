@@ -1,4 +1,4 @@
-import { additionScenarios } from './addition-scenarios.ts';
-import { sandboxBench } from './sandbox-bench.ts';
+import { registerForeignFieldScenarios } from './addition-scenarios.ts';
+import { createSandboxHarness } from './sandbox-bench.ts';
 
-additionScenarios('what others add on the sandbox', sandboxBench, { isReal: false });
+registerForeignFieldScenarios('what others add on the sandbox', createSandboxHarness, { isReal: false });

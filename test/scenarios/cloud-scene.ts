@@ -1,31 +1,34 @@
 import type { KubeObject } from '../../src/kube/object.ts';
-import { Scene } from './bench.ts';
+import { ScenarioContext } from './bench.ts';
 
-export const minimal = { ovnNetwork: {}, nova: { virtType: 'fake' } };
+export const minimalControlPlaneSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 
 /** What the control plane called `cloud` makes, phase by phase. */
-export const phases = [
+export const resourcesByPhase = [
   ['MariaDB/cloud-mariadb', 'RabbitMQ/cloud-rabbitmq', 'Memcached/cloud-memcached', 'OVNNetwork/cloud-ovn'],
   ['Keystone/cloud-keystone'],
   ['Glance/cloud-glance', 'Placement/cloud-placement', 'Neutron/cloud-neutron', 'Nova/cloud-nova'],
 ] as const;
 
-export const childKinds = ['Secret', 'Service', 'Deployment', 'StatefulSet', 'PersistentVolumeClaim', 'Job'];
+export const managedObjectKinds = ['Secret', 'Service', 'Deployment', 'StatefulSet', 'PersistentVolumeClaim', 'Job'];
 
-export const ready = (it: Scene, name = 'cloud'): Promise<void> => it.ready('OpenStackControlPlane', name, 300);
-export const ours = async (it: Scene, ...of: readonly string[]): Promise<KubeObject[]> => {
+export const waitForControlPlaneReady = (ctx: ScenarioContext, name = 'cloud'): Promise<void> =>
+  ctx.waitForReady('OpenStackControlPlane', name, 300);
+export const listManagedObjects = async (ctx: ScenarioContext, ...kinds: readonly string[]): Promise<KubeObject[]> => {
   const found = await Promise.all(
-    (of.length === 0 ? childKinds : of).map((kind) => it.list(kind, 'app.kubernetes.io/managed-by=openstack-operator')),
+    (kinds.length === 0 ? managedObjectKinds : kinds).map((kind) =>
+      ctx.list(kind, 'app.kubernetes.io/managed-by=openstack-operator'),
+    ),
   );
   return found.flat();
 };
 
-export const debug = { section: 'DEFAULT', key: 'debug', value: 'true' };
+export const debugConfigOption = { section: 'DEFAULT', key: 'debug', value: 'true' };
 
-export function label({ kind, metadata }: KubeObject): string {
+export function formatKindAndName({ kind, metadata }: KubeObject): string {
   return `${kind}/${metadata.name}`;
 }
 
-export function version({ kind, metadata }: KubeObject): string {
+export function formatVersionedName({ kind, metadata }: KubeObject): string {
   return `${kind}/${metadata.name}@${metadata.resourceVersion}`;
 }

@@ -1,4 +1,4 @@
-import { cloudScenarios } from './cloud-scenarios.ts';
-import { sandboxBench } from './sandbox-bench.ts';
+import { registerControlPlaneScenarios } from './cloud-scenarios.ts';
+import { createSandboxHarness } from './sandbox-bench.ts';
 
-cloudScenarios('whole clouds on the sandbox', sandboxBench);
+registerControlPlaneScenarios('whole clouds on the sandbox', createSandboxHarness);

@@ -6,7 +6,7 @@ import { parse } from 'yaml';
 const root = 'config';
 
 /** What is applied by a command of its own, by name. */
-const alone = ['namespace.yaml', 'namespaced/reader.yaml', 'argocd/health.yaml'];
+const standaloneManifests = ['namespace.yaml', 'namespaced/reader.yaml', 'argocd/health.yaml'];
 
 interface Kustomization {
   readonly resources?: readonly string[];
@@ -25,7 +25,9 @@ const listed = files
 
 describe('config/', () => {
   it('has no manifest that nothing installs', () => {
-    const left = files.filter((file) => !file.endsWith('kustomization.yaml') && !alone.includes(file));
-    expect(left.filter((file) => !listed.includes(file))).toEqual([]);
+    const manifests = files.filter(
+      (file) => !file.endsWith('kustomization.yaml') && !standaloneManifests.includes(file),
+    );
+    expect(manifests.filter((file) => !listed.includes(file))).toEqual([]);
   });
 });

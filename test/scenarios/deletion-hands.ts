@@ -1,75 +1,75 @@
 import { expect } from 'vitest';
-import { cliFor } from '../support/cli.ts';
-import { run } from '../../src/cli/run.ts';
+import { createTestCli } from '../support/cli.ts';
+import { runCli } from '../../src/cli/run.ts';
 import { isApiError } from '../../src/kube/errors.ts';
-import { Builtin, refOf, resourceName, type ObjectRef } from '../../src/kube/object.ts';
-import { crdFor } from '../../src/machines/engine/documents/crd.ts';
+import { Builtin, refOf, qualifiedResourceName, type ObjectRef } from '../../src/kube/object.ts';
+import { buildCrd } from '../../src/machines/engine/documents/crd.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { conditionOf, Scene, type Bench } from './bench.ts';
+import { conditionOf, ScenarioContext, type ScenarioHarness } from './bench.ts';
 
 /** As a person who has decided. */
-export async function uninstall(it: Scene, ...where: readonly string[]): Promise<void> {
-  let said = '';
+export async function runTeardownCommand(ctx: ScenarioContext, ...scopeArgs: readonly string[]): Promise<void> {
+  let output = '';
   let code: number | undefined;
-  const print = (text: string): void => void (said += text);
-  const { client, clock } = it.bench;
-  const cli = cliFor({ client, clock, namespace: it.namespace }, print, {
+  const print = (text: string): void => void (output += text);
+  const { client, clock } = ctx.harness;
+  const cli = createTestCli({ client, clock, namespace: ctx.namespace }, print, {
     kubectl: () => Promise.reject(new Error('it asks kubectl for nothing')),
   });
-  void run(['teardown', ...where, '--yes', '--timeout', '2m'], cli).then((result) => (code = result));
-  await it.until('uninstall has ended', async () => code !== undefined, 150);
-  expect(code, said).toBe(0);
+  void runCli(['teardown', ...scopeArgs, '--yes', '--timeout', '2m'], cli).then((result) => (code = result));
+  await ctx.waitFor('uninstall has ended', async () => code !== undefined, 150);
+  expect(code, output).toBe(0);
 }
 
 /** As `kubectl delete -k crds/`. */
-export async function deleteDefinitions(it: Scene): Promise<void> {
-  const { client } = it.bench;
-  const refs = kinds.map(({ type }) => ({ name: resourceName(type) }));
+export async function deleteOperatorCrds(ctx: ScenarioContext): Promise<void> {
+  const { client } = ctx.harness;
+  const refs = kinds.map(({ type }) => ({ name: qualifiedResourceName(type) }));
   for (const ref of refs) await client.delete(Builtin.CustomResourceDefinition, ref);
-  await it.until(
+  await ctx.waitFor(
     'no CRD of ours is left',
-    async () => (await Promise.all(refs.map((ref) => isThere(it.bench, ref)))).every((is) => !is),
+    async () => (await Promise.all(refs.map((ref) => crdExists(ctx.harness, ref)))).every((exists) => !exists),
     60,
   );
 }
 
 /** As `kubectl apply -k crds/`. */
-export async function applyDefinitions(it: Scene): Promise<void> {
-  for (const kind of kinds) await it.bench.client.apply(Builtin.CustomResourceDefinition, crdFor(kind));
-  await it.until('the CRDs are established', async () => {
-    const { items } = await it.bench.client.list(Builtin.CustomResourceDefinition);
+export async function applyOperatorCrds(ctx: ScenarioContext): Promise<void> {
+  for (const kind of kinds) await ctx.harness.client.apply(Builtin.CustomResourceDefinition, buildCrd(kind));
+  await ctx.waitFor('the CRDs are established', async () => {
+    const { items } = await ctx.harness.client.list(Builtin.CustomResourceDefinition);
     return items.every((crd) => conditionOf(crd, 'Established')?.status === 'True');
   });
 }
 
-async function isThere({ client }: Bench, ref: ObjectRef): Promise<boolean> {
-  return (await orNone(() => client.get(Builtin.CustomResourceDefinition, ref))) !== undefined;
+async function crdExists({ client }: ScenarioHarness, ref: ObjectRef): Promise<boolean> {
+  return (await undefinedIfNotFound(() => client.get(Builtin.CustomResourceDefinition, ref))) !== undefined;
 }
 
 /** Lets go what is ending on a finalizer of ours, so that the CRDs can be had again. */
-export async function forceDefinitions(bench: Bench): Promise<void> {
-  const { client } = bench;
-  const ending = (await client.list(Builtin.CustomResourceDefinition)).items.filter(
+export async function forceReinstallCrds(harness: ScenarioHarness): Promise<void> {
+  const { client } = harness;
+  const terminating = (await client.list(Builtin.CustomResourceDefinition)).items.filter(
     ({ metadata }) => metadata.deletionTimestamp !== undefined,
   );
   for (const { type } of kinds.filter(({ type }) =>
-    ending.some(({ metadata }) => metadata.name === resourceName(type)),
+    terminating.some(({ metadata }) => metadata.name === qualifiedResourceName(type)),
   ))
-    for (const cr of (await orNone(() => client.list(type)))?.items ?? [])
-      await orNone(() => client.mergePatch(type, refOf(cr), { metadata: { finalizers: null } }));
-  const missing = await Promise.all(kinds.map(({ type }) => isThere(bench, { name: resourceName(type) })));
-  if (ending.length === 0 && missing.every((is) => is)) return;
-  await bench.until('the CRDs of ours are gone', 'default', async () => {
+    for (const cr of (await undefinedIfNotFound(() => client.list(type)))?.items ?? [])
+      await undefinedIfNotFound(() => client.mergePatch(type, refOf(cr), { metadata: { finalizers: null } }));
+  const present = await Promise.all(kinds.map(({ type }) => crdExists(harness, { name: qualifiedResourceName(type) })));
+  if (terminating.length === 0 && present.every((exists) => exists)) return;
+  await harness.waitFor('the CRDs of ours are gone', 'default', async () => {
     const { items } = await client.list(Builtin.CustomResourceDefinition);
     return items.every(({ metadata }) => metadata.deletionTimestamp === undefined);
   });
-  await applyDefinitions(new Scene(bench, 'default'));
+  await applyOperatorCrds(new ScenarioContext(harness, 'default'));
 }
 
 /** Undefined where what is asked for is not there. */
-export async function orNone<T>(ask: () => Promise<T>): Promise<T | undefined> {
+export async function undefinedIfNotFound<T>(request: () => Promise<T>): Promise<T | undefined> {
   try {
-    return await ask();
+    return await request();
   } catch (error) {
     if (isApiError(error, 'NotFound')) return undefined;
     throw error;

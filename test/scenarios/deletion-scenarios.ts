@@ -1,248 +1,267 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
-import { conditionOf, readyScene, Scene, type Bench } from './bench.ts';
-import { applyDefinitions, deleteDefinitions, forceDefinitions, orNone, uninstall } from './deletion-hands.ts';
-import type { Selection } from './selection.ts';
+import { conditionOf, createReadyScenario, ScenarioContext, type ScenarioHarness } from './bench.ts';
+import {
+  applyOperatorCrds,
+  deleteOperatorCrds,
+  forceReinstallCrds,
+  undefinedIfNotFound,
+  runTeardownCommand,
+} from './deletion-hands.ts';
+import type { ScenarioSelection } from './selection.ts';
 
 const policies = ['Retain', 'Delete'] as const;
 type Policy = (typeof policies)[number];
 
 const resources = ['Keystone', 'Memcached', 'MariaDB'] as const;
-const childTypes = ['Secret', 'PersistentVolumeClaim', 'Service', 'Deployment', 'StatefulSet', 'Job'] as const;
+const managedKinds = ['Secret', 'PersistentVolumeClaim', 'Service', 'Deployment', 'StatefulSet', 'Job'] as const;
 
 /** What there is of a cloud: each object of ours with its uid, and what is in the Secrets that were generated. */
-interface Standing {
+interface Inventory {
   readonly pods: Readonly<Record<string, string>>;
   readonly objects: Readonly<Record<string, string>>;
   readonly data: Readonly<Record<string, unknown>>;
 }
 
 /** What a deletion leaves of a cloud, besides the resources themselves. */
-type Fate = 'all' | 'data' | 'nothing';
+type Remainder = 'all' | 'data' | 'nothing';
 
 /** A row of the table in docs/concepts/deletion.md: how something is deleted, what is left by each policy, and what is cleaned up. */
-interface Row {
-  readonly how: string;
-  readonly act: (it: Scene) => Promise<void>;
+interface DeletionCase {
+  readonly method: string;
+  readonly perform: (ctx: ScenarioContext) => Promise<void>;
   /** What a person has to do before the resources can be applied again. */
-  readonly mend?: (it: Scene) => Promise<void>;
-  readonly leaves: Readonly<Record<Policy, Fate>>;
+  readonly recover?: (ctx: ScenarioContext) => Promise<void>;
+  readonly leaves: Readonly<Record<Policy, Remainder>>;
   /** The Job that drops the database runs. */
-  readonly drops: Readonly<Record<Policy, boolean>>;
+  readonly dropsDatabase: Readonly<Record<Policy, boolean>>;
   /** The resources themselves stay. */
-  readonly isOnlyOperator?: boolean;
+  readonly keepsCustomResources?: boolean;
 }
 
-const deleteEach = (propagation: 'Background' | 'Foreground' | 'Orphan') => async (it: Scene) => {
-  for (const kind of resources) await it.delete(kind, kind.toLowerCase(), propagation);
+const deleteEach = (propagation: 'Background' | 'Foreground' | 'Orphan') => async (ctx: ScenarioContext) => {
+  for (const kind of resources) await ctx.delete(kind, kind.toLowerCase(), propagation);
 };
 
 /** Of one namespace: each policy has a scene of its own. */
-const local: readonly Row[] = [
+const namespacedCases: readonly DeletionCase[] = [
   {
-    how: 'in the background',
-    act: deleteEach('Background'),
+    method: 'in the background',
+    perform: deleteEach('Background'),
     leaves: { Retain: 'data', Delete: 'nothing' },
-    drops: { Retain: false, Delete: true },
+    dropsDatabase: { Retain: false, Delete: true },
   },
   {
-    how: 'in the foreground',
-    act: deleteEach('Foreground'),
+    method: 'in the foreground',
+    perform: deleteEach('Foreground'),
     leaves: { Retain: 'data', Delete: 'nothing' },
-    drops: { Retain: false, Delete: false },
+    dropsDatabase: { Retain: false, Delete: false },
   },
   {
-    how: 'as orphans',
-    act: deleteEach('Orphan'),
+    method: 'as orphans',
+    perform: deleteEach('Orphan'),
     leaves: { Retain: 'all', Delete: 'all' },
-    drops: { Retain: false, Delete: false },
+    dropsDatabase: { Retain: false, Delete: false },
   },
   {
-    how: 'with their namespace',
-    act: async (it) => {
-      await it.bench.client.delete(Builtin.Namespace, { name: it.namespace });
-      await it.gone('Namespace', it.namespace);
+    method: 'with their namespace',
+    perform: async (ctx) => {
+      await ctx.harness.client.delete(Builtin.Namespace, { name: ctx.namespace });
+      await ctx.waitForDeletion('Namespace', ctx.namespace);
     },
-    mend: async (it) => void (await it.bench.namespace(it.namespace)),
+    recover: async (ctx) => void (await ctx.harness.createNamespace(ctx.namespace)),
     leaves: { Retain: 'nothing', Delete: 'nothing' },
-    drops: { Retain: false, Delete: false },
+    dropsDatabase: { Retain: false, Delete: false },
   },
   {
-    how: 'by kubectl openstack teardown',
-    act: (it) => uninstall(it, '-n', it.namespace),
+    method: 'by kubectl openstack teardown',
+    perform: (ctx) => runTeardownCommand(ctx, '-n', ctx.namespace),
     leaves: { Retain: 'data', Delete: 'nothing' },
-    drops: { Retain: false, Delete: true },
+    dropsDatabase: { Retain: false, Delete: true },
   },
 ];
 
 /** Of the whole cluster: a cloud of each policy stands there as it happens. */
-const global: readonly Row[] = [
+const clusterWideCases: readonly DeletionCase[] = [
   {
-    how: 'not, and the operator is removed',
-    act: (it) => it.bench.removeOperator(),
-    mend: (it) => it.bench.installOperator(),
+    method: 'not, and the operator is removed',
+    perform: (ctx) => ctx.harness.removeOperator(),
+    recover: (ctx) => ctx.harness.installOperator(),
     leaves: { Retain: 'all', Delete: 'all' },
-    drops: { Retain: false, Delete: false },
-    isOnlyOperator: true,
+    dropsDatabase: { Retain: false, Delete: false },
+    keepsCustomResources: true,
   },
   {
-    how: 'with their CRDs',
-    act: deleteDefinitions,
-    mend: applyDefinitions,
+    method: 'with their CRDs',
+    perform: deleteOperatorCrds,
+    recover: applyOperatorCrds,
     leaves: { Retain: 'all', Delete: 'all' },
-    drops: { Retain: false, Delete: false },
+    dropsDatabase: { Retain: false, Delete: false },
   },
   {
-    how: 'in the order of docs/concepts/deletion.md, the operator and its CRDs after them',
-    act: async (it) => {
-      await uninstall(it, '--all-namespaces');
-      await it.bench.removeOperator();
-      await deleteDefinitions(it);
+    method: 'in the order of docs/concepts/deletion.md, the operator and its CRDs after them',
+    perform: async (ctx) => {
+      await runTeardownCommand(ctx, '--all-namespaces');
+      await ctx.harness.removeOperator();
+      await deleteOperatorCrds(ctx);
     },
-    mend: async (it) => {
-      await applyDefinitions(it);
-      await it.bench.installOperator();
+    recover: async (ctx) => {
+      await applyOperatorCrds(ctx);
+      await ctx.harness.installOperator();
     },
     leaves: { Retain: 'data', Delete: 'nothing' },
-    drops: { Retain: false, Delete: true },
+    dropsDatabase: { Retain: false, Delete: true },
   },
 ];
 
 /** What is left by each kind of deletion, and taken back. Written once; run on the sandbox and on a real kube-apiserver. */
-export function deletionScenarios(
+export function registerDeletionScenarios(
   name: string,
-  open: () => Promise<Bench & { end(): void | Promise<void> }>,
-  { isConcurrent = false, selection = 'all' }: { readonly isConcurrent?: boolean; readonly selection?: Selection } = {},
+  open: () => Promise<ScenarioHarness & { end(): void | Promise<void> }>,
+  {
+    isConcurrent = false,
+    selection = 'all',
+  }: { readonly isConcurrent?: boolean; readonly selection?: ScenarioSelection } = {},
 ): void {
   describe(name, () => {
-    let bench: Awaited<ReturnType<typeof open>>;
-    beforeAll(async () => void (bench = await open()));
+    let harness: Awaited<ReturnType<typeof open>>;
+    beforeAll(async () => void (harness = await open()));
     afterAll(async () => {
       // What a row that failed has left ending must not hold up other suites.
-      await forceDefinitions(bench);
-      await bench.end();
+      await forceReinstallCrds(harness);
+      await harness.end();
     });
 
-    const side = async (policy: Policy): Promise<Side> => {
-      const scene = new Scene(bench, await bench.namespace());
-      for (const kind of resources) await scene.create(kind, kind.toLowerCase(), specOf(policy));
-      return sideIn(scene, policy);
+    const createStack = async (policy: Policy): Promise<Stack> => {
+      const ctx = new ScenarioContext(harness, await harness.createNamespace());
+      for (const kind of resources) await ctx.create(kind, kind.toLowerCase(), specOf(policy));
+      return captureStack(ctx, policy);
     };
     const test = isConcurrent ? it.concurrent : it;
 
     describe('resources that are deleted', () => {
       // Delete is the policy under which the operator and the garbage collector compete for the same objects.
       const selected = selection === 'all' ? policies : (['Delete'] as const);
-      const cells = local.flatMap((row) => selected.map((policy) => ({ ...row, row, policy })));
+      const cells = namespacedCases.flatMap((row) => selected.map((policy) => ({ ...row, row, policy })));
       test.each(cells)('$how with $policy leave what the table says, and take it back', async ({ row, policy }) => {
         const manifests = resources.map((kind) => [kind, kind.toLowerCase(), { deletionPolicy: policy }] as const);
-        const one = await sideIn(await readyScene(bench, manifests), policy);
-        await row.act(one.scene);
-        await isLeft(row, one);
-        await row.mend?.(one.scene);
-        await isTakenBack(row, one);
+        const stack = await captureStack(await createReadyScenario(harness, manifests), policy);
+        await row.perform(stack.ctx);
+        await expectRemainder(row, stack);
+        await row.recover?.(stack.ctx);
+        await expectReadoption(row, stack);
       });
     });
 
-    describe.each(selection === 'all' ? global : [])('resources that are deleted $how', (row) => {
-      let sides: readonly Side[];
-      const of = (policy: Policy): Side => sides.find((one) => one.policy === policy)!;
+    describe.each(selection === 'all' ? clusterWideCases : [])('resources that are deleted $how', (row) => {
+      let stacks: readonly Stack[];
+      const stackFor = (policy: Policy): Stack => stacks.find((stack) => stack.policy === policy)!;
       it('leave both clouds in peace until it is done', async () => {
-        sides = isConcurrent ? await Promise.all(policies.map(side)) : [await side('Retain'), await side('Delete')];
-        await row.act(sides[0]!.scene);
+        stacks = isConcurrent
+          ? await Promise.all(policies.map(createStack))
+          : [await createStack('Retain'), await createStack('Delete')];
+        await row.perform(stacks[0]!.ctx);
       });
-      it.each(policies)('leave with %s what the table says', (policy) => isLeft(row, of(policy)));
-      it('can be applied again', async () => row.mend?.(sides[0]!.scene));
-      it.each(policies)('with %s are taken back', (policy) => isTakenBack(row, of(policy)));
+      it.each(policies)('leave with %s what the table says', (policy) => expectRemainder(row, stackFor(policy)));
+      it('can be applied again', async () => row.recover?.(stacks[0]!.ctx));
+      it.each(policies)('with %s are taken back', (policy) => expectReadoption(row, stackFor(policy)));
     });
   });
 }
 
-interface Side {
-  readonly scene: Scene;
+interface Stack {
+  readonly ctx: ScenarioContext;
   readonly policy: Policy;
-  readonly before: Standing;
+  readonly before: Inventory;
 }
 
-async function sideIn(scene: Scene, policy: Policy): Promise<Side> {
-  await ready(scene);
-  return { scene, policy, before: await standing(scene) };
+async function captureStack(ctx: ScenarioContext, policy: Policy): Promise<Stack> {
+  await waitForStack(ctx);
+  return { ctx, policy, before: await takeInventory(ctx) };
 }
 
 function specOf(policy: Policy): object {
   return { spec: { deletionPolicy: policy } };
 }
 
-async function ready(it: Scene): Promise<void> {
-  for (const kind of resources) await it.ready(kind, kind.toLowerCase());
+async function waitForStack(ctx: ScenarioContext): Promise<void> {
+  for (const kind of resources) await ctx.waitForReady(kind, kind.toLowerCase());
   // Ready is said by the Pods of Jobs; the Job controller writes a second later.
-  await it.until('every Job is complete', async () =>
-    (await it.list('Job')).every((job) => conditionOf(job, 'Complete')?.status === 'True'),
+  await ctx.waitFor('every Job is complete', async () =>
+    (await ctx.list('Job')).every((job) => conditionOf(job, 'Complete')?.status === 'True'),
   );
 }
 
-async function standing(it: Scene): Promise<Standing> {
-  const ours = 'app.kubernetes.io/managed-by=openstack-operator';
-  const lists = await Promise.all(childTypes.map((kind) => it.list(kind, ours)));
-  const pods = (await it.list('Pod', ours)).filter(({ metadata }) => metadata.labels?.['job-name'] === undefined);
+async function takeInventory(ctx: ScenarioContext): Promise<Inventory> {
+  const managedSelector = 'app.kubernetes.io/managed-by=openstack-operator';
+  const lists = await Promise.all(managedKinds.map((kind) => ctx.list(kind, managedSelector)));
+  const pods = (await ctx.list('Pod', managedSelector)).filter(
+    ({ metadata }) => metadata.labels?.['job-name'] === undefined,
+  );
   const uids = (objects: typeof pods): Record<string, string> =>
     Object.fromEntries(objects.map(({ kind, metadata }) => [`${kind}/${metadata.name}`, metadata.uid ?? '']));
-  return { pods: uids(pods), objects: uids(lists.flat()), data: await generated(it) };
+  return { pods: uids(pods), objects: uids(lists.flat()), data: await generatedData(ctx) };
 }
 
-async function generated(it: Scene): Promise<Record<string, unknown>> {
-  return Object.fromEntries(Object.entries(await it.generated()).filter(([name]) => /^(keystone|mariadb)-/.test(name)));
+async function generatedData(ctx: ScenarioContext): Promise<Record<string, unknown>> {
+  return Object.fromEntries(
+    Object.entries(await ctx.generatedSecretData()).filter(([name]) => /^(keystone|mariadb)-/.test(name)),
+  );
 }
 
 /** Secrets that were generated, and claims. */
-function dataOf({ objects, data }: Standing): Record<string, string> {
+function dataObjectsOf({ objects, data }: Inventory): Record<string, string> {
   const names = Object.keys(data).map((name) => `Secret/${name}`);
   return Object.fromEntries(
     Object.entries(objects).filter(([ref]) => names.includes(ref) || ref.startsWith('PersistentVolumeClaim/')),
   );
 }
 
-async function isLeft(row: Row, { scene, policy, before }: Side): Promise<void> {
-  const fate = row.leaves[policy];
-  if (row.isOnlyOperator !== true) {
+async function expectRemainder(row: DeletionCase, { ctx, policy, before }: Stack): Promise<void> {
+  const remainder = row.leaves[policy];
+  if (row.keepsCustomResources !== true) {
     for (const kind of resources)
-      await scene.until(
+      await ctx.waitFor(
         `${kind} is gone`,
-        async () => (await orNone(() => scene.get(kind, kind.toLowerCase()))) === undefined,
+        async () => (await undefinedIfNotFound(() => ctx.get(kind, kind.toLowerCase()))) === undefined,
       );
   }
-  if (fate === 'all') {
+  if (remainder === 'all') {
     // Whatever would take it away, the garbage collector above all, has the time to.
-    await scene.settle();
-    expect(await standing(scene)).toEqual(before);
+    await ctx.settle();
+    expect(await takeInventory(ctx)).toEqual(before);
   } else {
-    const kept = fate === 'data' ? before : { pods: {}, objects: {}, data: {} };
-    await scene.until(`${fate} is left`, async () => {
-      const now = await standing(scene);
-      return Object.keys(now.objects).length <= Object.keys(dataOf(kept)).length && Object.keys(now.pods).length === 0;
+    const kept = remainder === 'data' ? before : { pods: {}, objects: {}, data: {} };
+    await ctx.waitFor(`${remainder} is left`, async () => {
+      const current = await takeInventory(ctx);
+      return (
+        Object.keys(current.objects).length <= Object.keys(dataObjectsOf(kept)).length &&
+        Object.keys(current.pods).length === 0
+      );
     });
-    const { objects, data } = await standing(scene);
-    expect([objects, data]).toEqual([dataOf(kept), kept.data]);
+    const { objects, data } = await takeInventory(ctx);
+    expect([objects, data]).toEqual([dataObjectsOf(kept), kept.data]);
   }
-  const writes = await scene.bench.writes(scene.namespace);
-  expect(writes.some((write) => /^(create|patch) Job\/keystone-db-drop/.test(write))).toBe(row.drops[policy]);
+  const writes = await ctx.harness.writes(ctx.namespace);
+  expect(writes.some((write) => /^(create|patch) Job\/keystone-db-drop/.test(write))).toBe(row.dropsDatabase[policy]);
 }
 
-async function isTakenBack(row: Row, { scene, policy, before }: Side): Promise<void> {
-  const fate = row.leaves[policy];
-  if (row.isOnlyOperator !== true)
-    for (const kind of resources) await scene.create(kind, kind.toLowerCase(), specOf(policy));
-  await ready(scene);
-  const after = await standing(scene);
-  if (fate === 'all') return expect(after).toEqual(before);
-  if (fate === 'data') {
-    expect([dataOf(after), after.data]).toEqual([dataOf(before), before.data]);
-    expect(await scene.jobs()).toEqual({});
+async function expectReadoption(row: DeletionCase, { ctx, policy, before }: Stack): Promise<void> {
+  const remainder = row.leaves[policy];
+  if (row.keepsCustomResources !== true)
+    for (const kind of resources) await ctx.create(kind, kind.toLowerCase(), specOf(policy));
+  await waitForStack(ctx);
+  const after = await takeInventory(ctx);
+  if (remainder === 'all') return expect(after).toEqual(before);
+  if (remainder === 'data') {
+    expect([dataObjectsOf(after), after.data]).toEqual([dataObjectsOf(before), before.data]);
+    expect(await ctx.jobUids()).toEqual({});
     return;
   }
   // Nothing of the former is known: everything is made, and every Job runs, anew.
   expect(Object.keys(after.data)).toEqual(Object.keys(before.data));
   for (const [name, data] of Object.entries(after.data)) expect(data).not.toEqual(before.data[name]);
-  const jobs = (of: Standing): string[] => Object.keys(of.objects).filter((ref) => ref.startsWith('Job/'));
+  const jobs = (inventory: Inventory): string[] =>
+    Object.keys(inventory.objects).filter((ref) => ref.startsWith('Job/'));
   expect(jobs(after)).toEqual(jobs(before));
 }

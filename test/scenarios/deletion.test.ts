@@ -1,4 +1,4 @@
-import { deletionScenarios } from './deletion-scenarios.ts';
-import { sandboxBench } from './sandbox-bench.ts';
+import { registerDeletionScenarios } from './deletion-scenarios.ts';
+import { createSandboxHarness } from './sandbox-bench.ts';
 
-deletionScenarios('deletion on the sandbox', sandboxBench);
+registerDeletionScenarios('deletion on the sandbox', createSandboxHarness);

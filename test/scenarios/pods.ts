@@ -30,50 +30,51 @@ interface KeyRef {
   key: string;
 }
 
-type Look = (kind: string, name: string) => Promise<KubeObject | undefined>;
+type ObjectGetter = (kind: string, name: string) => Promise<KubeObject | undefined>;
 
 /** Every reference of a Pod that leads nowhere, and every way in which it is not `restricted`: simulated nodes run it all the same. */
-export async function problemsOf(pod: KubeObject, look: Look): Promise<string[]> {
+export async function findPodSpecProblems(pod: KubeObject, getObject: ObjectGetter): Promise<string[]> {
   const spec = pod['spec'] as PodSpec;
   const problems: string[] = [];
-  const say = (problem: string): void => void problems.push(`${pod.metadata.name}: ${problem}`);
-  const need = async (kind: string, name: string, ...keys: string[]): Promise<void> => {
-    const object = await look(kind, name);
-    if (object === undefined) return say(`${kind}/${name} does not exist`);
+  const report = (problem: string): void => void problems.push(`${pod.metadata.name}: ${problem}`);
+  const checkReference = async (kind: string, name: string, ...keys: string[]): Promise<void> => {
+    const object = await getObject(kind, name);
+    if (object === undefined) return report(`${kind}/${name} does not exist`);
     for (const key of keys) {
-      if (!(key in ((object['data'] ?? {}) as object))) say(`${kind}/${name} has no key ${key}`);
+      if (!(key in ((object['data'] ?? {}) as object))) report(`${kind}/${name} has no key ${key}`);
     }
   };
   if (spec.serviceAccountName !== undefined && spec.serviceAccountName !== '')
-    await need('ServiceAccount', spec.serviceAccountName);
+    await checkReference('ServiceAccount', spec.serviceAccountName);
   const mounted = new Map<string, string[]>();
   for (const container of [...spec.containers, ...(spec.initContainers ?? [])]) {
     const context = container.securityContext;
-    if (context?.allowPrivilegeEscalation !== false) say('privilege escalation is allowed');
-    if (context?.readOnlyRootFilesystem !== true) say('the root file system is writable');
-    if (!(context?.capabilities?.drop ?? []).includes('ALL')) say('capabilities are kept');
+    if (context?.allowPrivilegeEscalation !== false) report('privilege escalation is allowed');
+    if (context?.readOnlyRootFilesystem !== true) report('the root file system is writable');
+    if (!(context?.capabilities?.drop ?? []).includes('ALL')) report('capabilities are kept');
     for (const { name, value, valueFrom } of container.env ?? []) {
-      if (value !== undefined && /password|secret|token/i.test(name)) say(`${name} is a plain value`);
+      if (value !== undefined && /password|secret|token/i.test(name)) report(`${name} is a plain value`);
       if (valueFrom?.secretKeyRef !== undefined)
-        await need('Secret', valueFrom.secretKeyRef.name, valueFrom.secretKeyRef.key);
+        await checkReference('Secret', valueFrom.secretKeyRef.name, valueFrom.secretKeyRef.key);
       if (valueFrom?.configMapKeyRef !== undefined)
-        await need('ConfigMap', valueFrom.configMapKeyRef.name, valueFrom.configMapKeyRef.key);
+        await checkReference('ConfigMap', valueFrom.configMapKeyRef.name, valueFrom.configMapKeyRef.key);
     }
     for (const { name, subPath } of container.volumeMounts ?? []) {
-      if (!(spec.volumes ?? []).some((volume) => volume.name === name)) say(`no volume ${name}`);
+      if (!(spec.volumes ?? []).some((volume) => volume.name === name)) report(`no volume ${name}`);
       if (subPath !== undefined) mounted.set(name, [...(mounted.get(name) ?? []), subPath]);
     }
   }
   for (const { name, secret, configMap, persistentVolumeClaim } of spec.volumes ?? []) {
     const files = mounted.get(name) ?? [];
     if (secret !== undefined)
-      await need('Secret', secret.secretName, ...files, ...(secret.items ?? []).map((item) => item.key));
+      await checkReference('Secret', secret.secretName, ...files, ...(secret.items ?? []).map((item) => item.key));
     if (configMap !== undefined)
-      await need('ConfigMap', configMap.name, ...files, ...(configMap.items ?? []).map((item) => item.key));
-    if (persistentVolumeClaim !== undefined) await need('PersistentVolumeClaim', persistentVolumeClaim.claimName);
+      await checkReference('ConfigMap', configMap.name, ...files, ...(configMap.items ?? []).map((item) => item.key));
+    if (persistentVolumeClaim !== undefined)
+      await checkReference('PersistentVolumeClaim', persistentVolumeClaim.claimName);
   }
-  if (spec.securityContext?.runAsNonRoot !== true) say('it may run as root');
-  if (spec.securityContext?.seccompProfile?.type !== 'RuntimeDefault') say('no seccomp profile');
-  if (spec.automountServiceAccountToken !== false) say('it has a token of the API');
+  if (spec.securityContext?.runAsNonRoot !== true) report('it may run as root');
+  if (spec.securityContext?.seccompProfile?.type !== 'RuntimeDefault') report('no seccomp profile');
+  if (spec.automountServiceAccountToken !== false) report('it has a token of the API');
   return problems;
 }

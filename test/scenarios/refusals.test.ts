@@ -3,113 +3,134 @@ import { ApiError } from '../../src/kube/errors.ts';
 import type { KubeObject } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { mergePatch } from '../../src/sandbox/json.ts';
-import { admitCustom } from '../../src/sandbox/schema/custom.ts';
+import { admitCustomResource } from '../../src/sandbox/schema/custom.ts';
 import {
-  type Admission,
-  admissions,
-  admittedChanges,
-  blocks,
-  definitionOf,
-  expectedCause,
-  kindOf,
-  neverGiven,
-  refusals,
-  refusedChanges,
-  resourceOf,
-  rulesAt,
+  type AcceptedResourceCase,
+  acceptedResourceCases,
+  acceptedUpdateCases,
+  controlPlaneSectionKinds,
+  getCrdForKind,
+  expectedValidationCause,
+  getKindDefinition,
+  unsupportedSpecFields,
+  rejectedResourceCases,
+  rejectedUpdateCases,
+  buildCustomResource,
+  getCelRulesForField,
 } from '../api-server/refusals.ts';
-import { isAt, pathsIn, placesOf, schemaOf } from '../api-server/refusals/places.ts';
-import { findRule } from '../support/cel-rules.ts';
+import {
+  matchesSchemaPath,
+  listFieldPaths,
+  listFieldConstraints,
+  getCrdSchema,
+} from '../api-server/refusals/places.ts';
+import { findCelRule } from '../support/cel-rules.ts';
 
 /** The rows that a real API server is asked in test/api-server, asked of the sandbox. */
 // detects-mutation: mariadb-replicas-without-galera
 // detects-mutation: ovn-replicas-without-raft
-it.each(refusals)('$kind › refuses $what', (row) => {
-  expect(told(() => admit(row))).toContainEqual(expectedCause(row));
+it.each(rejectedResourceCases)('$kind › refuses $what', (row) => {
+  expect(validationErrorsOf(() => admit(row))).toContainEqual(expectedValidationCause(row));
 });
 
-it.each(refusedChanges)('$kind › refuses $what', ({ patch, ...row }) => {
+it.each(rejectedUpdateCases)('$kind › refuses $what', ({ patch, ...row }) => {
   const old = admit(row);
-  expect(told(() => change(old, patch))).toContainEqual(expectedCause(row));
+  expect(validationErrorsOf(() => applyUpdate(old, patch))).toContainEqual(expectedValidationCause(row));
 });
 
-it.each(admissions)('$kind › admits $what, and the operator reads it', (row) => {
+it.each(acceptedResourceCases)('$kind › admits $what, and the operator reads it', (row) => {
   const { spec } = admit(row);
-  expect(kindOf(row).declaration.spec.parse(spec)).toEqual(spec);
+  expect(getKindDefinition(row).declaration.spec.parse(spec)).toEqual(spec);
 });
 
-it.each(admittedChanges)('$kind › admits $what, and lets other fields change', ({ patch, ...row }) => {
-  expect(change(admit(row), patch)['spec']).toMatchObject(patch);
+it.each(acceptedUpdateCases)('$kind › admits $what, and lets other fields change', ({ patch, ...row }) => {
+  expect(applyUpdate(admit(row), patch)['spec']).toMatchObject(patch);
 });
 
 it.each([
-  { kind: 'Neutron', in: (fields: object) => fields },
-  { kind: 'OpenStackControlPlane', in: (neutron: object) => ({ ovnNetwork: {}, neutron }) },
-])('$kind › keeps a bridge that it was given before its name was refused', ({ kind, in: place }) => {
-  const bridge = place({ externalBridge: 'cni0' });
-  const old = mergePatch(admit({ kind, spec: place({}) }), { spec: bridge }) as KubeObject;
-  expect(change(old, place({ replicas: 2 }))['spec']).toMatchObject(bridge);
+  { kind: 'Neutron', wrap: (fields: object) => fields },
+  { kind: 'OpenStackControlPlane', wrap: (neutron: object) => ({ ovnNetwork: {}, neutron }) },
+])('$kind › keeps a bridge that it was given before its name was refused', ({ kind, wrap }) => {
+  const bridge = wrap({ externalBridge: 'cni0' });
+  const old = mergePatch(admit({ kind, spec: wrap({}) }), { spec: bridge }) as KubeObject;
+  expect(applyUpdate(old, wrap({ replicas: 2 }))['spec']).toMatchObject(bridge);
 });
 
 describe.each(kinds.map((kind) => kind.type))('$kind', ({ kind }) => {
-  const rows = [...refusals, ...refusedChanges].filter((row) => row.kind === kind);
-  const places = placesOf(definitionOf(kind));
+  const rows = [...rejectedResourceCases, ...rejectedUpdateCases].filter((row) => row.kind === kind);
+  const schemaNodes = listFieldConstraints(getCrdForKind(kind));
 
   it('has a refused resource for every bound of every field', () => {
-    const isShown = (path: string, complaint: string): boolean =>
-      rows.some((row) => typeof row.says === 'string' && row.says.includes(complaint) && isAt(row.field, path));
-    const missing = places.flatMap(({ path, complaints }) =>
-      complaints.filter((complaint) => !isShown(path, complaint)).map((complaint) => `${path}: ${complaint}`),
+    const isCovered = (path: string, violation: string): boolean =>
+      rows.some(
+        (row) =>
+          typeof row.expectedError === 'string' &&
+          row.expectedError.includes(violation) &&
+          matchesSchemaPath(row.field, path),
+      );
+    const missing = schemaNodes.flatMap(({ path, errorMessages }) =>
+      errorMessages.filter((violation) => !isCovered(path, violation)).map((violation) => `${path}: ${violation}`),
     );
     expect(missing).toEqual([]);
   });
 
   it('has a refused resource for every rule', () => {
-    const tested = rows.flatMap(({ field, says }) =>
-      typeof says === 'string' ? [] : [{ field, rule: findRule(rulesAt(kind, field), says.rule) }],
+    const tested = rows.flatMap(({ field, expectedError }) =>
+      typeof expectedError === 'string'
+        ? []
+        : [{ field, rule: findCelRule(getCelRulesForField(kind, field), expectedError.rule) }],
     );
     const isTested = (path: string, expression: string): boolean =>
-      tested.some(({ field, rule }) => rule.expression === expression && isAt(field, path));
-    const missing = places.flatMap(({ path, rules }) =>
+      tested.some(({ field, rule }) => rule.expression === expression && matchesSchemaPath(field, path));
+    const missing = schemaNodes.flatMap(({ path, rules }) =>
       rules.filter(({ expression }) => !isTested(path, expression)).map(({ expression }) => `${path}: ${expression}`),
     );
     expect(missing).toEqual([]);
   });
 
   it('has an admitted resource for every field, but for those that this version takes no value for', () => {
-    const given = admissions.filter((row) => row.kind === kind).flatMap((row) => pathsIn(row.spec ?? {}, 'spec'));
-    const fields = places.filter(({ path, isGiven }) => isGiven && path.startsWith('spec.'));
-    const missing = fields.filter(({ path }) => !given.some((at) => isAt(at, path))).map(({ path }) => path);
-    const never = neverGiven.filter((one) => one.kind === kind).map(({ path }) => path);
-    expect(missing.toSorted()).toEqual(never.toSorted());
+    const specifiedPaths = acceptedResourceCases
+      .filter((row) => row.kind === kind)
+      .flatMap((row) => listFieldPaths(row.spec ?? {}, 'spec'));
+    const fields = schemaNodes.filter(({ path, isValueField }) => isValueField && path.startsWith('spec.'));
+    const missing = fields
+      .filter(({ path }) => !specifiedPaths.some((specifiedPath) => matchesSchemaPath(specifiedPath, path)))
+      .map(({ path }) => path);
+    const exempt = unsupportedSpecFields.filter((entry) => entry.kind === kind).map(({ path }) => path);
+    expect(missing.toSorted()).toEqual(exempt.toSorted());
   });
 });
 
-it.each(Object.entries(blocks))('OpenStackControlPlane › holds its block %s to every rule of a %s', (name, kind) => {
-  const block = schemaOf(definitionOf('OpenStackControlPlane')).properties?.['spec']?.properties?.[name];
-  const its = (block?.['x-kubernetes-validations'] ?? []).map(({ rule }) => rule);
-  const rules = schemaOf(definitionOf(kind)).properties?.['spec']?.['x-kubernetes-validations'] ?? [];
-  const fieldsIn = (rule: string): string[] => [...rule.matchAll(/[sS]elf\.(\w+)/g)].map(([, field = '']) => field);
-  const dropped = rules.filter(({ rule }) => !its.includes(rule));
-  // One that speaks only of what the control plane decides has nothing left to say; of clusters it has rules of its own.
-  const isMissed = (rule: string): boolean =>
-    !/(galera|cluster)Enabled|enableRaft/.test(rule) &&
-    fieldsIn(rule).some((field) => field in (block?.properties ?? {}));
-  expect(dropped.filter(({ rule }) => isMissed(rule))).toEqual([]);
-});
+it.each(Object.entries(controlPlaneSectionKinds))(
+  'OpenStackControlPlane › holds its block %s to every rule of a %s',
+  (name, kind) => {
+    const section = getCrdSchema(getCrdForKind('OpenStackControlPlane')).properties?.['spec']?.properties?.[name];
+    const sectionRules = (section?.['x-kubernetes-validations'] ?? []).map(({ rule }) => rule);
+    const rules = getCrdSchema(getCrdForKind(kind)).properties?.['spec']?.['x-kubernetes-validations'] ?? [];
+    const fieldsIn = (rule: string): string[] => [...rule.matchAll(/[sS]elf\.(\w+)/g)].map(([, field = '']) => field);
+    const dropped = rules.filter(({ rule }) => !sectionRules.includes(rule));
+    // One that speaks only of what the control plane decides has nothing left to say; of clusters it has rules of its own.
+    const isApplicable = (rule: string): boolean =>
+      !/(galera|cluster)Enabled|enableRaft/.test(rule) &&
+      fieldsIn(rule).some((field) => field in (section?.properties ?? {}));
+    expect(dropped.filter(({ rule }) => isApplicable(rule))).toEqual([]);
+  },
+);
 
-function admit(row: Omit<Admission, 'what'>): KubeObject {
-  const { type } = kindOf(row);
-  return admitCustom(definitionOf(row.kind), type, resourceOf(row), undefined, { fieldValidation: 'Strict' }).object;
+function admit(row: Omit<AcceptedResourceCase, 'description'>): KubeObject {
+  const { type } = getKindDefinition(row);
+  return admitCustomResource(getCrdForKind(row.kind), type, buildCustomResource(row), undefined, {
+    fieldValidation: 'Strict',
+  }).object;
 }
 
-function change(old: KubeObject, spec: object): KubeObject {
-  const { type } = kindOf(old);
-  return admitCustom(definitionOf(old.kind), type, mergePatch(old, { spec }) as KubeObject, old).object;
+function applyUpdate(old: KubeObject, spec: object): KubeObject {
+  const { type } = getKindDefinition(old);
+  return admitCustomResource(getCrdForKind(old.kind), type, mergePatch(old, { spec }) as KubeObject, old).object;
 }
 
 /** Field by field; a field that is unknown is named in the message alone. */
-function told(run: () => unknown): readonly { field: string; message: string }[] {
+function validationErrorsOf(run: () => unknown): readonly { field: string; message: string }[] {
   try {
     run();
   } catch (error) {

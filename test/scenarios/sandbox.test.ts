@@ -1,4 +1,4 @@
-import { sandboxBench } from './sandbox-bench.ts';
-import { scenarios } from './scenarios.ts';
+import { createSandboxHarness } from './sandbox-bench.ts';
+import { registerCoreScenarios } from './scenarios.ts';
 
-scenarios('on the sandbox', sandboxBench);
+registerCoreScenarios('on the sandbox', createSandboxHarness);

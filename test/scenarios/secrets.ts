@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../src/kube/object.ts';
 
 /** Every value that was generated, as it is and as it may stand in a URL or in base64. Configuration is made of them. */
-export function secretsOf(secrets: readonly KubeObject[]): string[] {
+export function generatedSecretValues(secrets: readonly KubeObject[]): string[] {
   const values = secrets
     .filter(({ metadata }) => !metadata.name.endsWith('-config'))
     .flatMap((secret) => Object.entries((secret['data'] ?? {}) as Record<string, string>))
@@ -9,7 +9,7 @@ export function secretsOf(secrets: readonly KubeObject[]): string[] {
   return [...new Set(values)].filter((value) => value.length >= 12);
 }
 
-export function isTold(text: string, secrets: readonly string[]): boolean {
+export function containsSecretValue(text: string, secrets: readonly string[]): boolean {
   return secrets.some((secret) =>
     [secret, encodeURIComponent(secret), Buffer.from(secret).toString('base64').replace(/=+$/, '')].some((form) =>
       text.includes(form),

@@ -1,13 +1,13 @@
-import { clouds } from './clouds.ts';
-import { dataCloudWorkloads, dataWorkloads } from './data.ts';
+import { cloudWorkloads } from './clouds.ts';
+import { cloudDataSafetyWorkloads, dataSafetyWorkloads } from './data.ts';
 import { driftWorkloads } from './drift.ts';
-import { members } from './members.ts';
-import { rewinds } from './rewind.ts';
-import type { Workload } from './workload.ts';
-import { workloads } from './workloads.ts';
+import { clusterWorkloads } from './members.ts';
+import { etcdRestoreWorkloads } from './rewind.ts';
+import type { SimulationWorkload } from './workload.ts';
+import { serviceWorkloads } from './workloads.ts';
 
 /** How much of a campaign one test tier runs, in addition to one fault-free run of each workload. */
-export interface SampleSize {
+export interface CampaignSampleSize {
   /** Number of random runs, on consecutive seeds. */
   readonly randomRuns: number;
   /** Runs one in this many single faults of each workload, and at least one. Absent: none. */
@@ -16,25 +16,25 @@ export interface SampleSize {
   readonly pauseStride?: number;
 }
 
-export interface Campaign {
+export interface SimulationCampaign {
   /** A seed selects a workload by index, so a change to this list changes the run that each seed produces. */
-  readonly workloads: readonly Workload[];
-  readonly gate: SampleSize;
-  readonly nightly: SampleSize;
+  readonly workloads: readonly SimulationWorkload[];
+  readonly gate: CampaignSampleSize;
+  readonly nightly: CampaignSampleSize;
 }
 
-export const campaigns = {
+export const simulationCampaigns = {
   services: {
-    workloads,
+    workloads: serviceWorkloads,
     gate: { randomRuns: 60, faultStride: 600, pauseStride: 200 },
     nightly: { randomRuns: 1600, faultStride: 40, pauseStride: 20 },
   },
   drift: { workloads: driftWorkloads, gate: { randomRuns: 15 }, nightly: { randomRuns: 500 } },
-  data: { workloads: dataWorkloads, gate: { randomRuns: 25 }, nightly: { randomRuns: 320 } },
-  'etcd-restore': { workloads: rewinds, gate: { randomRuns: 8 }, nightly: { randomRuns: 120 } },
-  clusters: { workloads: members, gate: { randomRuns: 10 }, nightly: { randomRuns: 100 } },
-  clouds: { workloads: clouds, gate: { randomRuns: 10 }, nightly: { randomRuns: 160, faultStride: 1400 } },
-  'cloud-data': { workloads: dataCloudWorkloads, gate: { randomRuns: 2 }, nightly: { randomRuns: 20 } },
-} as const satisfies Record<string, Campaign>;
+  data: { workloads: dataSafetyWorkloads, gate: { randomRuns: 25 }, nightly: { randomRuns: 320 } },
+  'etcd-restore': { workloads: etcdRestoreWorkloads, gate: { randomRuns: 8 }, nightly: { randomRuns: 120 } },
+  clusters: { workloads: clusterWorkloads, gate: { randomRuns: 10 }, nightly: { randomRuns: 100 } },
+  clouds: { workloads: cloudWorkloads, gate: { randomRuns: 10 }, nightly: { randomRuns: 160, faultStride: 1400 } },
+  'cloud-data': { workloads: cloudDataSafetyWorkloads, gate: { randomRuns: 2 }, nightly: { randomRuns: 20 } },
+} as const satisfies Record<string, SimulationCampaign>;
 
-export type CampaignName = keyof typeof campaigns;
+export type CampaignName = keyof typeof simulationCampaigns;

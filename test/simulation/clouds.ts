@@ -1,50 +1,72 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { checkpointFields, existence, fields, jobRuns, recreations } from './may-differ.ts';
-import { at } from './truth.ts';
-import type { Stage, Workload } from './workload.ts';
-import { common, isAtWork, type Cast } from './workloads.ts';
+import {
+  checkpointFieldDiffIds,
+  existenceDiffIds,
+  fieldDiffIds,
+  jobRunDiffIds,
+  recreationDiffIds,
+} from './may-differ.ts';
+import { getPath } from './truth.ts';
+import type { ScenarioContext, SimulationWorkload } from './workload.ts';
+import { buildLifecycleWorkloads, isJobRunning, type KindFixture } from './workloads.ts';
 
 /** The other kinds, and whole clouds. They take longer, so they are a list of their own: `--clouds`. */
 
-const identity = ['MariaDB/mariadb', 'Memcached/memcached', 'Keystone/keystone'];
-const messages = ['RabbitMQ/rabbitmq', 'OVNNetwork/ovn'];
-const debug = (file: string) => ({
+const keystoneStack = ['MariaDB/mariadb', 'Memcached/memcached', 'Keystone/keystone'];
+const brokerAndOvn = ['RabbitMQ/rabbitmq', 'OVNNetwork/ovn'];
+const debugConfigPatch = (file: string) => ({
   spec: { extraConfig: [{ file, section: 'DEFAULT', key: 'debug', value: 'true' }] },
 });
 
-function cast(
+function defineFixture(
   kind: string,
   name: string,
-  given: readonly string[],
-  rest: Omit<Cast, 'kind' | 'kinds' | 'resources' | 'name'>,
-): Cast {
-  const kinds = [...given.map((resource) => resource.split('/')[0] ?? ''), kind];
-  return { kind, kinds, name, resources: [`${kind}/${name}`], ...(given.length === 0 ? {} : { given }), ...rest };
+  prerequisites: readonly string[],
+  rest: Omit<KindFixture, 'kind' | 'kinds' | 'resources' | 'name'>,
+): KindFixture {
+  const kinds = [...prerequisites.map((resource) => resource.split('/')[0] ?? ''), kind];
+  return {
+    kind,
+    kinds,
+    name,
+    resources: [`${kind}/${name}`],
+    ...(prerequisites.length === 0 ? {} : { prerequisites }),
+    ...rest,
+  };
 }
 
-const placement = cast('Placement', 'placement', identity, { change: debug('placement.conf') });
+const placement = defineFixture('Placement', 'placement', keystoneStack, {
+  change: debugConfigPatch('placement.conf'),
+});
 
-export const cloudCasts: readonly Cast[] = [
-  cast('RabbitMQ', 'rabbitmq', [], { change: { spec: { resources: { limits: { memory: '1Gi' } } } } }),
-  cast('OVNNetwork', 'ovn', [], {
-    newer: 'quay.io/openstack.kolla/ovn-nb-db-server:2026.1-newer',
+export const cloudFixtures: readonly KindFixture[] = [
+  defineFixture('RabbitMQ', 'rabbitmq', [], { change: { spec: { resources: { limits: { memory: '1Gi' } } } } }),
+  defineFixture('OVNNetwork', 'ovn', [], {
+    newerImage: 'quay.io/openstack.kolla/ovn-nb-db-server:2026.1-newer',
     change: { spec: { northdReplicas: 2 } },
   }),
-  cast('Glance', 'glance', identity, { change: debug('glance-api.conf') }),
+  defineFixture('Glance', 'glance', keystoneStack, { change: debugConfigPatch('glance-api.conf') }),
   placement,
-  cast('Neutron', 'neutron', [...identity, ...messages], { change: debug('ml2_conf.ini') }),
-  cast('Nova', 'nova', [...identity, ...messages, 'Glance/glance', 'Placement/placement', 'Neutron/neutron'], {
-    spec: { virtType: 'fake' },
-    newer: 'quay.io/openstack.kolla/nova-api:2026.1-newer',
-    change: { spec: { computeReplicas: 2 } },
+  defineFixture('Neutron', 'neutron', [...keystoneStack, ...brokerAndOvn], {
+    change: debugConfigPatch('ml2_conf.ini'),
   }),
+  defineFixture(
+    'Nova',
+    'nova',
+    [...keystoneStack, ...brokerAndOvn, 'Glance/glance', 'Placement/placement', 'Neutron/neutron'],
+    {
+      spec: { virtType: 'fake' },
+      newerImage: 'quay.io/openstack.kolla/nova-api:2026.1-newer',
+      change: { spec: { computeReplicas: 2 } },
+    },
+  ),
 ];
 
 const controlPlane = 'OpenStackControlPlane';
 const cloud = `${controlPlane}/cloud`;
-const least = { ovnNetwork: {}, nova: { virtType: 'fake' } };
+const minimalSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 
-export const everyKind = [
+export const componentKindNames = [
   'MariaDB',
   'RabbitMQ',
   'Memcached',
@@ -56,172 +78,176 @@ export const everyKind = [
   'Nova',
 ];
 
-export async function risen(stage: Stage, spec: object = {}): Promise<void> {
-  await stage.apply(controlPlane, 'cloud', { ...least, ...spec });
-  await stage.ready(cloud);
+export async function deployControlPlane(ctx: ScenarioContext, spec: object = {}): Promise<void> {
+  await ctx.apply(controlPlane, 'cloud', { ...minimalSpec, ...spec });
+  await ctx.waitForReady(cloud);
 }
 
 /** A whole cloud, up and undisturbed; then what is asked of it. */
-function asked(name: string, patch: object, until?: (stage: Stage) => Promise<void>): Workload {
-  return whole(name, {
-    before: risen,
-    story: async (stage) => {
-      await stage.patch(controlPlane, 'cloud', { spec: patch });
-      await until?.(stage);
-      await stage.ready(cloud);
+function specChangeWorkload(
+  name: string,
+  patch: object,
+  waitForStep?: (ctx: ScenarioContext) => Promise<void>,
+): SimulationWorkload {
+  return controlPlaneWorkload(name, {
+    setup: deployControlPlane,
+    run: async (ctx) => {
+      await ctx.patch(controlPlane, 'cloud', { spec: patch });
+      await waitForStep?.(ctx);
+      await ctx.waitForReady(cloud);
     },
   });
 }
 
-function whole(name: string, rest: Omit<Workload, 'name' | 'kinds'>): Workload {
-  return { name: `control plane ${name}`, kinds: [...everyKind, controlPlane], ...rest };
+function controlPlaneWorkload(name: string, rest: Omit<SimulationWorkload, 'name' | 'kinds'>): SimulationWorkload {
+  return { name: `control plane ${name}`, kinds: [...componentKindNames, controlPlane], ...rest };
 }
 
-function deleted(name: string, spec: object): Workload {
-  return whole(name, {
-    before: (stage) => risen(stage, spec),
-    story: async (stage) => {
-      await stage.remove(stage.typeOf(controlPlane), 'cloud');
-      await stage.gone(cloud);
+function deletionWorkload(name: string, spec: object): SimulationWorkload {
+  return controlPlaneWorkload(name, {
+    setup: (ctx) => deployControlPlane(ctx, spec),
+    run: async (ctx) => {
+      await ctx.remove(ctx.typeOf(controlPlane), 'cloud');
+      await ctx.waitForDeletion(cloud);
     },
   });
 }
 
-const child = (stage: Stage, kind: string, name: string): KubeObject | undefined =>
-  stage.find(stage.typeOf(kind), `cloud-${name}`);
+const findComponent = (ctx: ScenarioContext, kind: string, name: string): KubeObject | undefined =>
+  ctx.find(ctx.typeOf(kind), `cloud-${name}`);
 
 const placementJobs = ['db-create', 'db-sync', 'endpoint-create', 'endpoint-remove'];
 const placementSecrets = ['Secret/placement-db-password', 'Secret/placement-service-password'];
 
-const special: readonly Workload[] = [
-  whole('bring-up', { story: risen }),
-  asked('upgrade', { keystone: { image: 'quay.io/openstack.kolla/keystone:2026.1-newer' } }),
-  asked('another release', { release: '2026.2' }),
-  whole('another release, and back', {
+const specialWorkloads: readonly SimulationWorkload[] = [
+  controlPlaneWorkload('bring-up', { run: deployControlPlane }),
+  specChangeWorkload('upgrade', { keystone: { image: 'quay.io/openstack.kolla/keystone:2026.1-newer' } }),
+  specChangeWorkload('another release', { release: '2026.2' }),
+  controlPlaneWorkload('another release, and back', {
     // The rollback can overlap with the upgrade, so the number of spec changes varies.
-    isRestless: true,
+    ignoreGenerations: true,
     // The rollback starts when it is Placement's turn, so Placement may or may not have migrated its schema.
     mayDiffer: {
       always: [
-        ...jobRuns('cloud-placement-db-sync'),
-        ...existence('Job/cloud-placement-db-sync'),
-        ...checkpointFields('Placement', 'cloud-placement', 'jobOutputs.db-sync', 'jobs.db-sync', 'release'),
-        ...fields(
+        ...jobRunDiffIds('cloud-placement-db-sync'),
+        ...existenceDiffIds('Job/cloud-placement-db-sync'),
+        ...checkpointFieldDiffIds('Placement', 'cloud-placement', 'jobOutputs.db-sync', 'jobs.db-sync', 'release'),
+        ...fieldDiffIds(
           'Placement/cloud-placement',
           'status.conditions.DBSynced.message',
           'status.conditions.SchemaConsistent',
         ),
-        ...fields(`${controlPlane}/cloud`, 'status.conditions.SchemaConsistent'),
+        ...fieldDiffIds(`${controlPlane}/cloud`, 'status.conditions.SchemaConsistent'),
       ],
     },
-    before: risen,
-    story: async (stage) => {
-      await stage.patch(controlPlane, 'cloud', { spec: { release: '2026.2' } });
-      await stage.until(
+    setup: deployControlPlane,
+    run: async (ctx) => {
+      await ctx.patch(controlPlane, 'cloud', { spec: { release: '2026.2' } });
+      await ctx.waitFor(
         'Placement is to be of it',
-        () => at(child(stage, 'Placement', 'placement'), 'spec', 'release') === '2026.2',
+        () => getPath(findComponent(ctx, 'Placement', 'placement'), 'spec', 'release') === '2026.2',
       );
       // A delayed watch must not let the upgrade reach Nova, whose schema does not allow a rollback.
-      const resume = stage.behave('db-sync', { hang: true });
-      await stage.patch(controlPlane, 'cloud', { spec: { release: '2026.1' } });
-      await stage.until('the operator has observed the rollback', () => {
-        const resource = stage.find(stage.typeOf(controlPlane), 'cloud');
-        return at(resource, 'status', 'observedGeneration') === resource?.metadata.generation;
+      const resume = ctx.setPodBehavior('db-sync', { hang: true });
+      await ctx.patch(controlPlane, 'cloud', { spec: { release: '2026.1' } });
+      await ctx.waitFor('the operator has observed the rollback', () => {
+        const resource = ctx.find(ctx.typeOf(controlPlane), 'cloud');
+        return getPath(resource, 'status', 'observedGeneration') === resource?.metadata.generation;
       });
       resume();
-      await stage.until(
+      await ctx.waitFor(
         'Keystone is back',
-        () => at(child(stage, 'Keystone', 'keystone'), 'spec', 'release') === '2026.1',
+        () => getPath(findComponent(ctx, 'Keystone', 'keystone'), 'spec', 'release') === '2026.1',
       );
-      await stage.ready(cloud);
+      await ctx.waitForReady(cloud);
     },
   }),
-  asked('change', { memcached: { resources: { limits: { memory: '1Gi' } } }, placement: { replicas: 2 } }),
-  asked('computes', { nova: { virtType: 'fake', computeReplicas: 2 } }),
-  whole('networks', {
+  specChangeWorkload('change', { memcached: { resources: { limits: { memory: '1Gi' } } }, placement: { replicas: 2 } }),
+  specChangeWorkload('computes', { nova: { virtType: 'fake', computeReplicas: 2 } }),
+  controlPlaneWorkload('networks', {
     // Who has not heard that the first network is gone tells Neutron of it once more, before the new one.
-    isRestless: true,
+    ignoreGenerations: true,
     // A late apply names the other network once more, and the finished Job is cleared away for it. None may run for it.
     mayDiffer: {
       afterLateWrite: [
         'deleted Job/cloud/cloud-neutron-ovn-sync',
         'deleted a Pod of Job/cloud-neutron-ovn-sync',
-        ...existence('Job/cloud-neutron-ovn-sync'),
+        ...existenceDiffIds('Job/cloud-neutron-ovn-sync'),
       ],
     },
-    before: async (stage) => {
-      await stage.apply('OVNNetwork', 'shared');
-      await risen(stage);
+    setup: async (ctx) => {
+      await ctx.apply('OVNNetwork', 'shared');
+      await deployControlPlane(ctx);
     },
-    story: async (stage) => {
-      await stage.patch(controlPlane, 'cloud', { spec: { ovnNetwork: null, neutron: { ovnRef: 'shared' } } });
-      await stage.gone('OVNNetwork/cloud-ovn');
-      await stage.ready(cloud);
+    run: async (ctx) => {
+      await ctx.patch(controlPlane, 'cloud', { spec: { ovnNetwork: null, neutron: { ovnRef: 'shared' } } });
+      await ctx.waitForDeletion('OVNNetwork/cloud-ovn');
+      await ctx.waitForReady(cloud);
       // Back again; meanwhile what has come after it is kept as it should be.
-      const end = stage.behave('nb-db', { neverReady: true });
-      const back = { ovnNetwork: {}, neutron: { ovnRef: null }, placement: { replicas: 2 } };
-      await stage.patch(controlPlane, 'cloud', { spec: back });
-      await stage.until(
+      const restorePods = ctx.setPodBehavior('nb-db', { neverReady: true });
+      const revertedSpec = { ovnNetwork: {}, neutron: { ovnRef: null }, placement: { replicas: 2 } };
+      await ctx.patch(controlPlane, 'cloud', { spec: revertedSpec });
+      await ctx.waitFor(
         'Neutron uses it',
-        () => at(child(stage, 'Neutron', 'neutron'), 'spec', 'ovnRef') === 'cloud-ovn',
+        () => getPath(findComponent(ctx, 'Neutron', 'neutron'), 'spec', 'ovnRef') === 'cloud-ovn',
       );
-      await stage.until(
+      await ctx.waitFor(
         'Placement has two',
-        () => at(child(stage, 'Placement', 'placement'), 'spec', 'replicas') === 2,
+        () => getPath(findComponent(ctx, 'Placement', 'placement'), 'spec', 'replicas') === 2,
       );
-      end();
-      await stage.ready(cloud);
+      restorePods();
+      await ctx.waitForReady(cloud);
     },
   }),
-  deleted('deletion, Retain', {}),
-  deleted('deletion, Delete', { deletionPolicy: 'Delete' }),
-  whole('child deletion, Delete', {
-    before: (stage) => risen(stage, { deletionPolicy: 'Delete' }),
-    story: async (stage) => {
-      const mariadb = () => child(stage, 'MariaDB', 'mariadb')?.metadata.uid;
-      const volume = () => stage.find(Builtin.PersistentVolumeClaim, 'data-cloud-mariadb-0')?.metadata.uid;
+  deletionWorkload('deletion, Retain', {}),
+  deletionWorkload('deletion, Delete', { deletionPolicy: 'Delete' }),
+  controlPlaneWorkload('child deletion, Delete', {
+    setup: (ctx) => deployControlPlane(ctx, { deletionPolicy: 'Delete' }),
+    run: async (ctx) => {
+      const mariadb = () => findComponent(ctx, 'MariaDB', 'mariadb')?.metadata.uid;
+      const volume = () => ctx.find(Builtin.PersistentVolumeClaim, 'data-cloud-mariadb-0')?.metadata.uid;
       const [oldMariadb, oldVolume] = [mariadb(), volume()];
-      await stage.remove(stage.typeOf('MariaDB'), 'cloud-mariadb');
-      await stage.until('the MariaDB is recreated', () => ![undefined, oldMariadb].includes(mariadb()));
-      await stage.ready('MariaDB/cloud-mariadb', cloud);
-      stage.check('the MariaDB has its old volume', volume() === oldVolume);
+      await ctx.remove(ctx.typeOf('MariaDB'), 'cloud-mariadb');
+      await ctx.waitFor('the MariaDB is recreated', () => ![undefined, oldMariadb].includes(mariadb()));
+      await ctx.waitForReady('MariaDB/cloud-mariadb', cloud);
+      ctx.check('the MariaDB has its old volume', volume() === oldVolume);
     },
   }),
-  whole('deletion, namespace', {
-    before: (stage) => risen(stage, { deletionPolicy: 'Delete' }),
-    story: async (stage) => {
-      await stage.remove(Builtin.Namespace, 'cloud');
-      await stage.gone(cloud);
-      await stage.until('the namespace is gone', () => stage.find(Builtin.Namespace, 'cloud') === undefined);
+  controlPlaneWorkload('deletion, namespace', {
+    setup: (ctx) => deployControlPlane(ctx, { deletionPolicy: 'Delete' }),
+    run: async (ctx) => {
+      await ctx.remove(Builtin.Namespace, 'cloud');
+      await ctx.waitForDeletion(cloud);
+      await ctx.waitFor('the namespace is gone', () => ctx.find(Builtin.Namespace, 'cloud') === undefined);
     },
   }),
-  whole('every status lost', {
-    before: risen,
-    story: async (stage) => {
-      for (const kind of [...everyKind, controlPlane]) {
+  controlPlaneWorkload('every status lost', {
+    setup: deployControlPlane,
+    run: async (ctx) => {
+      for (const kind of [...componentKindNames, controlPlane]) {
         const name = kind === controlPlane ? 'cloud' : `cloud-${kind === 'OVNNetwork' ? 'ovn' : kind.toLowerCase()}`;
-        const found = stage.find(stage.typeOf(kind), name);
+        const found = ctx.find(ctx.typeOf(kind), name);
         if (found !== undefined)
-          await stage.person.replace(stage.typeOf(kind), { ...found, status: {} }, { subresource: 'status' });
+          await ctx.userClient.replace(ctx.typeOf(kind), { ...found, status: {} }, { subresource: 'status' });
       }
-      await stage.ready(cloud);
+      await ctx.waitForReady(cloud);
     },
   }),
   {
     // Two identity services on one MariaDB, at the same time.
     name: 'two clouds on one MariaDB',
     kinds: ['MariaDB', 'Memcached', 'Keystone', 'Placement'],
-    before: async (stage) => {
-      await stage.apply('MariaDB', 'mariadb');
-      await stage.apply('Memcached', 'memcached');
-      await stage.ready('MariaDB/mariadb', 'Memcached/memcached');
+    setup: async (ctx) => {
+      await ctx.apply('MariaDB', 'mariadb');
+      await ctx.apply('Memcached', 'memcached');
+      await ctx.waitForReady('MariaDB/mariadb', 'Memcached/memcached');
     },
-    story: async (stage) => {
+    run: async (ctx) => {
       for (const name of ['keystone', 'second']) {
-        await stage.apply('Keystone', name);
-        await stage.apply('Placement', `${name}-placement`, { keystoneRef: name });
+        await ctx.apply('Keystone', name);
+        await ctx.apply('Placement', `${name}-placement`, { keystoneRef: name });
       }
-      await stage.ready(
+      await ctx.waitForReady(
         'Keystone/keystone',
         'Keystone/second',
         'Placement/keystone-placement',
@@ -235,60 +261,62 @@ const special: readonly Workload[] = [
     mayDiffer: {
       // The bring-up continues until the operator observes the deletion.
       inRandomRuns: [
-        ...jobRuns(...placementJobs.map((id) => `placement-${id}`)),
-        ...recreations('Deployment/placement-api', 'Service/placement-api'),
+        ...jobRunDiffIds(...placementJobs.map((id) => `placement-${id}`)),
+        ...recreationDiffIds('Deployment/placement-api', 'Service/placement-api'),
       ],
       // A create that arrives after the deletion has finished leaves a Secret, because data has no owner reference.
-      afterLateWrite: [...recreations(...placementSecrets), ...existence(...placementSecrets)],
+      afterLateWrite: [...recreationDiffIds(...placementSecrets), ...existenceDiffIds(...placementSecrets)],
     },
-    before: async (stage) => common(placement)[0]?.before?.(stage),
-    story: async (stage) => {
-      await stage.apply('Placement', 'placement', { deletionPolicy: 'Delete' });
-      await stage.until(
-        'its database is being made',
-        () => stage.find(Builtin.Job, 'placement-db-create') !== undefined,
-      );
-      await stage.remove(stage.typeOf('Placement'), 'placement');
-      await stage.gone('Placement/placement');
+    setup: async (ctx) => buildLifecycleWorkloads(placement)[0]?.setup?.(ctx),
+    run: async (ctx) => {
+      await ctx.apply('Placement', 'placement', { deletionPolicy: 'Delete' });
+      await ctx.waitFor('its database is being made', () => ctx.find(Builtin.Job, 'placement-db-create') !== undefined);
+      await ctx.remove(ctx.typeOf('Placement'), 'placement');
+      await ctx.waitForDeletion('Placement/placement');
     },
   },
 ];
 
-const nova = cloudCasts.find(({ kind }) => kind === 'Nova')!;
+const nova = cloudFixtures.find(({ kind }) => kind === 'Nova')!;
 
-const betweenImages: Workload = {
+const upgradeDuringMigration: SimulationWorkload = {
   name: 'nova upgrade while data is migrated',
   kinds: nova.kinds,
-  before: async (stage) => common(nova)[1]?.before?.(stage),
-  story: async (stage) => {
+  setup: async (ctx) => buildLifecycleWorkloads(nova)[1]?.setup?.(ctx),
+  run: async (ctx) => {
     const image = (tag: string) => ({ spec: { image: `quay.io/openstack.kolla/nova-api:2026.1-${tag}` } });
-    const end = stage.behave('online-migrations', { runMs: 60_000 });
-    await stage.patch('Nova', 'nova', image('newer'));
-    await stage.until('data is being migrated', () => isAtWork(stage, 'nova-online-migrations'));
-    await stage.patch('Nova', 'nova', image('newest'));
-    await stage.until('that has ended', () => !isAtWork(stage, 'nova-online-migrations'));
-    end();
-    await stage.ready('Nova/nova');
+    const restorePods = ctx.setPodBehavior('online-migrations', { runMs: 60_000 });
+    await ctx.patch('Nova', 'nova', image('newer'));
+    await ctx.waitFor('data is being migrated', () => isJobRunning(ctx, 'nova-online-migrations'));
+    await ctx.patch('Nova', 'nova', image('newest'));
+    await ctx.waitFor('that has ended', () => !isJobRunning(ctx, 'nova-online-migrations'));
+    restorePods();
+    await ctx.waitForReady('Nova/nova');
   },
 };
 
 /** It is taken away, and is back at any moment of being forgotten. */
-const comesAndGoes: Workload = {
+const computeRemovedAndReadded: SimulationWorkload = {
   name: 'nova compute that comes and goes',
   kinds: nova.kinds,
-  before: async (stage) => {
-    await common(nova)[1]?.before?.(stage);
-    await stage.patch('Nova', 'nova', { spec: { computeReplicas: 2 } });
-    await stage.ready('Nova/nova');
+  setup: async (ctx) => {
+    await buildLifecycleWorkloads(nova)[1]?.setup?.(ctx);
+    await ctx.patch('Nova', 'nova', { spec: { computeReplicas: 2 } });
+    await ctx.waitForReady('Nova/nova');
   },
-  story: async (stage) => {
+  run: async (ctx) => {
     for (const _ of ['first', 'again']) {
-      await stage.patch('Nova', 'nova', { spec: { computeReplicas: 1 } });
-      await stage.until('Nova is told', () => stage.find(Builtin.Job, 'nova-forget-hosts') !== undefined);
-      await stage.patch('Nova', 'nova', { spec: { computeReplicas: 2 } });
-      await stage.ready('Nova/nova');
+      await ctx.patch('Nova', 'nova', { spec: { computeReplicas: 1 } });
+      await ctx.waitFor('Nova is told', () => ctx.find(Builtin.Job, 'nova-forget-hosts') !== undefined);
+      await ctx.patch('Nova', 'nova', { spec: { computeReplicas: 2 } });
+      await ctx.waitForReady('Nova/nova');
     }
   },
 };
 
-export const clouds: readonly Workload[] = [...cloudCasts.flatMap(common), ...special, betweenImages, comesAndGoes];
+export const cloudWorkloads: readonly SimulationWorkload[] = [
+  ...cloudFixtures.flatMap(buildLifecycleWorkloads),
+  ...specialWorkloads,
+  upgradeDuringMigration,
+  computeRemovedAndReadded,
+];

@@ -1,20 +1,20 @@
-import { everyDeletion } from './deletions.ts';
-import { foreign } from './foreign.ts';
-import { restores } from './restores.ts';
-import { strangers } from './strangers.ts';
-import { takenBackInClouds } from './taken-back-clouds.ts';
-import { takenBackWorkloads } from './taken-back.ts';
-import type { Workload } from './workload.ts';
-import { casts } from './workloads.ts';
+import { buildDeletionWorkloads } from './deletions.ts';
+import { foreignWriterWorkloads } from './foreign.ts';
+import { backupRestoreWorkloads } from './restores.ts';
+import { nameConflictWorkloads } from './strangers.ts';
+import { cloudRevertWorkloads } from './taken-back-clouds.ts';
+import { revertedChangeWorkloads } from './taken-back.ts';
+import type { SimulationWorkload } from './workload.ts';
+import { serviceFixtures } from './workloads.ts';
 
 /** What becomes of data, and whose it is: `--data`. */
-export const dataWorkloads: readonly Workload[] = [
-  ...takenBackWorkloads,
-  ...everyDeletion(casts),
-  ...strangers,
-  ...restores,
-  ...foreign,
+export const dataSafetyWorkloads: readonly SimulationWorkload[] = [
+  ...revertedChangeWorkloads,
+  ...buildDeletionWorkloads(serviceFixtures),
+  ...nameConflictWorkloads,
+  ...backupRestoreWorkloads,
+  ...foreignWriterWorkloads,
 ];
 
 /** The same of the other kinds and of whole clouds: `--data --clouds`. */
-export const dataCloudWorkloads: readonly Workload[] = takenBackInClouds;
+export const cloudDataSafetyWorkloads: readonly SimulationWorkload[] = cloudRevertWorkloads;

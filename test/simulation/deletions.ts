@@ -1,38 +1,41 @@
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
-import { jobRuns, recreations } from './may-differ.ts';
-import type { Propagation, Stage, Workload } from './workload.ts';
-import type { Cast } from './workloads.ts';
+import { jobRunDiffIds, recreationDiffIds } from './may-differ.ts';
+import type { DeletionPropagation, ScenarioContext, SimulationWorkload } from './workload.ts';
+import type { KindFixture } from './workloads.ts';
 
 /** Every kind of deletion with either policy; then the same resource again, which finds what was left. */
 
-const kept: readonly ResourceType[] = [Builtin.Secret, Builtin.PersistentVolumeClaim];
-const running: readonly ResourceType[] = [Builtin.Deployment, Builtin.StatefulSet, Builtin.Service];
+const dataTypes: readonly ResourceType[] = [Builtin.Secret, Builtin.PersistentVolumeClaim];
+const runtimeTypes: readonly ResourceType[] = [Builtin.Deployment, Builtin.StatefulSet, Builtin.Service];
 
 /** Name → uid, and the text of a Secret that no configuration is made from. */
-function dataOf(stage: Stage): ReadonlyMap<string, string> {
+function snapshotData(ctx: ScenarioContext): ReadonlyMap<string, string> {
   const isData = ({ metadata }: KubeObject): boolean => (metadata.ownerReferences ?? []).length === 0;
-  const found = kept.flatMap((type) => stage.list(type)).filter(isData);
+  const found = dataTypes.flatMap((type) => ctx.list(type)).filter(isData);
   return new Map(
-    found.map((one) => [`${one.kind}/${one.metadata.name}`, `${one.metadata.uid} ${JSON.stringify(one['data'])}`]),
+    found.map((object) => [
+      `${object.kind}/${object.metadata.name}`,
+      `${object.metadata.uid} ${JSON.stringify(object['data'])}`,
+    ]),
   );
 }
 
-function uidsOf(stage: Stage): ReadonlyMap<string, string> {
-  const found = [...running, Builtin.Pod].flatMap((type) => stage.list(type));
+function snapshotUids(ctx: ScenarioContext): ReadonlyMap<string, string> {
+  const found = [...runtimeTypes, Builtin.Pod].flatMap((type) => ctx.list(type));
   return new Map(
     found
       .filter(({ metadata }) => metadata.ownerReferences?.[0]?.kind !== 'Job')
-      .map((one) => [`${one.kind}/${one.metadata.name}`, one.metadata.uid ?? '']),
+      .map((object) => [`${object.kind}/${object.metadata.name}`, object.metadata.uid ?? '']),
   );
 }
 
-function same(before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>): boolean {
+function isUnchanged(before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>): boolean {
   return [...before].every(([name, value]) => after.get(name) === value);
 }
 
 /** Jobs of one of the kinds that were made since. */
-const jobsOf = (stage: Stage): string =>
-  stage
+const snapshotJobs = (ctx: ScenarioContext): string =>
+  ctx
     .list(Builtin.Job)
     .map(({ metadata: { name, uid } }) => `${name} ${uid}`)
     .sort()
@@ -40,73 +43,76 @@ const jobsOf = (stage: Stage): string =>
 
 /** Entries for `mayDiffer` for the objects that a foreground deletion removes, by kind. */
 const ownedObjects: Readonly<Record<string, readonly string[]>> = {
-  Memcached: recreations('Deployment/memcached', 'Service/memcached'),
-  MariaDB: recreations('StatefulSet/mariadb', 'Service/mariadb', 'Secret/mariadb-config'),
+  Memcached: recreationDiffIds('Deployment/memcached', 'Service/memcached'),
+  MariaDB: recreationDiffIds('StatefulSet/mariadb', 'Service/mariadb', 'Secret/mariadb-config'),
   Keystone: [
-    ...recreations('Deployment/keystone-api', 'Service/keystone-api', 'Secret/keystone-config'),
+    ...recreationDiffIds('Deployment/keystone-api', 'Service/keystone-api', 'Secret/keystone-config'),
     // This Job runs only if the garbage collector finishes before the operator reaches its clean-up step.
-    ...jobRuns('keystone-db-drop'),
+    ...jobRunDiffIds('keystone-db-drop'),
   ],
 };
 
-interface Way {
-  readonly propagation: Propagation;
+interface DeletionVariant {
+  readonly propagation: DeletionPropagation;
   readonly deletionPolicy: 'Retain' | 'Delete';
   /** The operator sees it only when all that the garbage collector does is done. */
-  readonly isUnseen?: boolean;
+  readonly isOperatorStopped?: boolean;
 }
 
-export function deletedAndBack(cast: Cast, { propagation, deletionPolicy, isUnseen = false }: Way): Workload {
-  const { kind, kinds, name, resources, spec: own } = cast;
+export function deleteAndRecreateWorkload(
+  fixture: KindFixture,
+  { propagation, deletionPolicy, isOperatorStopped = false }: DeletionVariant,
+): SimulationWorkload {
+  const { kind, kinds, name, resources, spec: baseSpec } = fixture;
   const self = `${kind}/${name}`;
   const isOrphan = propagation === 'Orphan';
   return {
-    name: `${kind.toLowerCase()} deletion, ${propagation}, ${deletionPolicy}, and back${isUnseen ? ', the operator dead' : ''}`,
+    name: `${kind.toLowerCase()} deletion, ${propagation}, ${deletionPolicy}, and back${isOperatorStopped ? ', the operator dead' : ''}`,
     kinds,
     // What the garbage collector takes is made again until the operator has heard why it goes.
     mayDiffer: { inRandomRuns: propagation === 'Foreground' ? (ownedObjects[kind] ?? []) : [] },
-    before: async (stage) => {
+    setup: async (ctx) => {
       for (const resource of resources) {
-        const [kindOf = '', nameOf = ''] = resource.split('/');
-        await stage.apply(kindOf, nameOf, resource === self ? { ...own, deletionPolicy } : {});
+        const [resourceKind = '', resourceName = ''] = resource.split('/');
+        await ctx.apply(resourceKind, resourceName, resource === self ? { ...baseSpec, deletionPolicy } : {});
       }
-      await stage.ready(...resources);
+      await ctx.waitForReady(...resources);
     },
-    story: async (stage) => {
-      const [data, uids, jobs] = [dataOf(stage), uidsOf(stage), jobsOf(stage)];
-      if (isUnseen) stage.operator.halt();
-      await stage.remove(stage.typeOf(kind), name, propagation);
-      if (isUnseen) {
-        await stage.pass(10_000);
-        stage.operator.resume();
+    run: async (ctx) => {
+      const [data, uids, jobs] = [snapshotData(ctx), snapshotUids(ctx), snapshotJobs(ctx)];
+      if (isOperatorStopped) ctx.operator.stop();
+      await ctx.remove(ctx.typeOf(kind), name, propagation);
+      if (isOperatorStopped) {
+        await ctx.advanceTime(10_000);
+        ctx.operator.start();
       }
-      await stage.gone(self);
-      await stage.pass(10_000);
+      await ctx.waitForDeletion(self);
+      await ctx.advanceTime(10_000);
       if (isOrphan || deletionPolicy === 'Retain')
-        stage.check(`all data of ${self} is there after its deletion`, same(data, dataOf(stage)));
-      if (isOrphan) stage.check(`nothing of ${self} was stopped by its deletion`, same(uids, uidsOf(stage)));
-      await stage.apply(kind, name, { ...own, deletionPolicy });
-      await stage.ready(self);
+        ctx.check(`all data of ${self} is there after its deletion`, isUnchanged(data, snapshotData(ctx)));
+      if (isOrphan) ctx.check(`nothing of ${self} was stopped by its deletion`, isUnchanged(uids, snapshotUids(ctx)));
+      await ctx.apply(kind, name, { ...baseSpec, deletionPolicy });
+      await ctx.waitForReady(self);
       if (isOrphan || deletionPolicy === 'Retain')
-        stage.check(`all data of ${self} was taken back`, same(data, dataOf(stage)));
+        ctx.check(`all data of ${self} was taken back`, isUnchanged(data, snapshotData(ctx)));
       if (!isOrphan) return;
-      stage.check(`what ran of ${self} was taken back`, same(uids, uidsOf(stage)));
-      stage.check(`no Job of ${self} ran again`, jobsOf(stage) === jobs);
+      ctx.check(`what ran of ${self} was taken back`, isUnchanged(uids, snapshotUids(ctx)));
+      ctx.check(`no Job of ${self} ran again`, snapshotJobs(ctx) === jobs);
     },
   };
 }
 
-const ways: readonly Way[] = [
+const variants: readonly DeletionVariant[] = [
   { propagation: 'Background', deletionPolicy: 'Retain' },
   { propagation: 'Background', deletionPolicy: 'Delete' },
   { propagation: 'Foreground', deletionPolicy: 'Retain' },
   { propagation: 'Foreground', deletionPolicy: 'Delete' },
   { propagation: 'Orphan', deletionPolicy: 'Retain' },
   { propagation: 'Orphan', deletionPolicy: 'Delete' },
-  { propagation: 'Orphan', deletionPolicy: 'Retain', isUnseen: true },
-  { propagation: 'Orphan', deletionPolicy: 'Delete', isUnseen: true },
+  { propagation: 'Orphan', deletionPolicy: 'Retain', isOperatorStopped: true },
+  { propagation: 'Orphan', deletionPolicy: 'Delete', isOperatorStopped: true },
 ];
 
-export function everyDeletion(casts: readonly Cast[]): readonly Workload[] {
-  return casts.flatMap((cast) => ways.map((way) => deletedAndBack(cast, way)));
+export function buildDeletionWorkloads(fixtures: readonly KindFixture[]): readonly SimulationWorkload[] {
+  return fixtures.flatMap((fixture) => variants.map((variant) => deleteAndRecreateWorkload(fixture, variant)));
 }

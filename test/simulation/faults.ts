@@ -1,14 +1,14 @@
 import { ApiError } from '../../src/kube/errors.ts';
 import type { ResourceType } from '../../src/kube/object.ts';
-import type { Process } from './process.ts';
+import type { SimulatedProcess } from './process.ts';
 
-export type Verb = 'get' | 'list' | 'watch' | 'create' | 'apply' | 'replace' | 'mergePatch' | 'delete';
+export type RequestVerb = 'get' | 'list' | 'watch' | 'create' | 'apply' | 'replace' | 'mergePatch' | 'delete';
 
 /** What an operator sends. Numbers count from 1, from the moment that faults may happen; before that they are 0. */
-export interface Request {
+export interface SimulatedRequest {
   readonly number: number;
-  readonly process: Process;
-  readonly verb: Verb;
+  readonly process: SimulatedProcess;
+  readonly verb: RequestVerb;
   readonly type: ResourceType;
   readonly namespace: string;
   readonly name: string;
@@ -42,7 +42,7 @@ export type RequestFault =
   | 'pause after';
 
 /** What can happen as one event is about to be delivered. A stream keeps its order; it loses events only by ending. */
-export type EventFault =
+export type WatchEventFault =
   /** The stream breaks; it is resumed where it was. */
   | 'cut'
   /** The stream ends, and the server remembers no version before this event any more: 410, list again. */
@@ -54,11 +54,11 @@ export type EventFault =
   | 'silent'
   | 'crash';
 
-export const eventFaults: readonly EventFault[] = ['cut', 'lost', 'delayed', 'duplicated', 'silent', 'crash'];
+export const watchEventFaults: readonly WatchEventFault[] = ['cut', 'lost', 'delayed', 'duplicated', 'silent', 'crash'];
 
 /** The faults that a real API server, or the way to it, can have with this request. */
-export function requestFaultsFor({ verb }: Pick<Request, 'verb'>): readonly RequestFault[] {
-  const answers: readonly RequestFault[] = [
+export function requestFaultsFor({ verb }: Pick<SimulatedRequest, 'verb'>): readonly RequestFault[] {
+  const commonFaults: readonly RequestFault[] = [
     'unsent',
     'forbidden',
     'throttled',
@@ -68,43 +68,43 @@ export function requestFaultsFor({ verb }: Pick<Request, 'verb'>): readonly Requ
   ];
   switch (verb) {
     case 'watch':
-      return [...answers, 'expired'];
+      return [...commonFaults, 'expired'];
     case 'list':
-      return [...answers, 'expired', 'slow', 'crash after'];
+      return [...commonFaults, 'expired', 'slow', 'crash after'];
     case 'get':
-      return [...answers, 'slow', 'crash after'];
+      return [...commonFaults, 'slow', 'crash after'];
     case 'create':
     case 'apply':
     case 'replace':
     case 'mergePatch':
     case 'delete':
-      return [...answers, 'conflict', 'invalid', 'slow', 'unanswered', 'late', 'very late', 'crash after'];
+      return [...commonFaults, 'conflict', 'invalid', 'slow', 'unanswered', 'late', 'very late', 'crash after'];
   }
 }
 
 /** What pauses do matters only where another process can take over meanwhile. */
-export const pauseFaults: readonly RequestFault[] = ['pause before', 'pause after'];
+export const processPauseFaults: readonly RequestFault[] = ['pause before', 'pause after'];
 
-export type Refusal =
+export type RejectionFault =
   'unsent' | 'conflict' | 'expired' | 'forbidden' | 'invalid' | 'throttled' | 'broken' | 'unavailable';
 
-export function refusalOf(fault: Refusal, what: string): ApiError {
+export function apiErrorForFault(fault: RejectionFault, description: string): ApiError {
   switch (fault) {
     case 'unsent':
-      return new ApiError('Network', `${what}: the connection was refused`);
+      return new ApiError('Network', `${description}: the connection was refused`);
     case 'conflict':
-      return new ApiError('Conflict', `${what}: the object has been modified`, { code: 409 });
+      return new ApiError('Conflict', `${description}: the object has been modified`, { code: 409 });
     case 'expired':
-      return new ApiError('Expired', `${what}: the version is too old`, { code: 410 });
+      return new ApiError('Expired', `${description}: the version is too old`, { code: 410 });
     case 'forbidden':
-      return new ApiError('Forbidden', `${what}: not allowed at the moment`, { code: 403 });
+      return new ApiError('Forbidden', `${description}: not allowed at the moment`, { code: 403 });
     case 'invalid':
-      return new ApiError('Invalid', `${what}: an admission webhook refuses it`, { code: 422 });
+      return new ApiError('Invalid', `${description}: an admission webhook refuses it`, { code: 422 });
     case 'throttled':
-      return new ApiError('TooManyRequests', `${what}: too many requests`, { code: 429, retryAfterMs: 1000 });
+      return new ApiError('TooManyRequests', `${description}: too many requests`, { code: 429, retryAfterMs: 1000 });
     case 'broken':
-      return new ApiError('ServerError', `${what}: internal error`, { code: 500 });
+      return new ApiError('ServerError', `${description}: internal error`, { code: 500 });
     case 'unavailable':
-      return new ApiError('ServerError', `${what}: the server is not ready`, { code: 503 });
+      return new ApiError('ServerError', `${description}: the server is not ready`, { code: 503 });
   }
 }

@@ -1,29 +1,43 @@
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
-import type { Request, Verb } from './faults.ts';
-import type { Network } from './network.ts';
-import type { Process } from './process.ts';
-import { watchThrough } from './watch-faults.ts';
+import type { SimulatedRequest, RequestVerb } from './faults.ts';
+import type { SimulatedNetwork } from './network.ts';
+import type { SimulatedProcess } from './process.ts';
+import { watchWithFaults } from './watch-faults.ts';
 
 /** The client of one process: what it sends goes over the network, and so does what it gets. */
-export function clientOf(process: Process, network: Network, server: KubeClient): KubeClient {
-  const resume = new Map<string, number>();
-  const through = async <T>(
-    what: Omit<Request, 'number' | 'process'>,
+export function createFaultyClient(
+  process: SimulatedProcess,
+  network: SimulatedNetwork,
+  server: KubeClient,
+): KubeClient {
+  const oldestVersions = new Map<string, number>();
+  const send = async <T>(
+    request: Omit<SimulatedRequest, 'number' | 'process'>,
     signal: AbortSignal | undefined,
     run: () => Promise<T>,
   ): Promise<T> => {
     if (process.isDead) return new Promise(() => {});
-    return network.carry({ process, ...what }, run, signal);
+    return network.execute({ process, ...request }, run, signal);
   };
-  const about = (verb: Verb, type: ResourceType, object: KubeObject, sub: string | undefined) => ({
+  const objectRequest = (
+    verb: RequestVerb,
+    type: ResourceType,
+    object: KubeObject,
+    subresource: string | undefined,
+  ) => ({
     verb,
     type,
     namespace: object.metadata.namespace ?? '',
-    name: object.metadata.name + (sub === undefined ? '' : `/${sub}`),
+    name: object.metadata.name + (subresource === undefined ? '' : `/${subresource}`),
     body: object,
   });
-  const at = (verb: Verb, type: ResourceType, ref: { namespace?: string; name: string }, body: unknown) => ({
+  const refRequest = (
+    verb: RequestVerb,
+    type: ResourceType,
+    ref: { namespace?: string; name: string },
+    body: unknown,
+  ) => ({
     verb,
     type,
     namespace: ref.namespace ?? '',
@@ -32,19 +46,19 @@ export function clientOf(process: Process, network: Network, server: KubeClient)
   });
   return {
     get: (type, ref, { signal, ...rest } = {}) =>
-      through(at('get', type, ref, undefined), signal, () => server.get(type, ref, rest)),
+      send(refRequest('get', type, ref, undefined), signal, () => server.get(type, ref, rest)),
     list: (type, { signal, ...rest } = {}) =>
-      through(at('list', type, { name: '' }, undefined), signal, () => server.list(type, rest)),
-    watch: (type, options) => watchThrough({ process, network, server, resume }, type, options),
+      send(refRequest('list', type, { name: '' }, undefined), signal, () => server.list(type, rest)),
+    watch: (type, options) => watchWithFaults({ process, network, server, oldestVersions }, type, options),
     create: (type, object, { signal, ...rest } = {}) =>
-      through(about('create', type, object, rest.subresource), signal, () => server.create(type, object, rest)),
+      send(objectRequest('create', type, object, rest.subresource), signal, () => server.create(type, object, rest)),
     apply: (type, object, { signal, ...rest } = {}) =>
-      through(about('apply', type, object, rest.subresource), signal, () => server.apply(type, object, rest)),
+      send(objectRequest('apply', type, object, rest.subresource), signal, () => server.apply(type, object, rest)),
     replace: (type, object, { signal, ...rest } = {}) =>
-      through(about('replace', type, object, rest.subresource), signal, () => server.replace(type, object, rest)),
+      send(objectRequest('replace', type, object, rest.subresource), signal, () => server.replace(type, object, rest)),
     mergePatch: (type, ref, patch, { signal, ...rest } = {}) =>
-      through(at('mergePatch', type, ref, patch), signal, () => server.mergePatch(type, ref, patch, rest)),
+      send(refRequest('mergePatch', type, ref, patch), signal, () => server.mergePatch(type, ref, patch, rest)),
     delete: (type, ref, { signal, ...rest } = {}) =>
-      through(at('delete', type, ref, rest), signal, () => server.delete(type, ref, rest)),
+      send(refRequest('delete', type, ref, rest), signal, () => server.delete(type, ref, rest)),
   };
 }

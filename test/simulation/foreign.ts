@@ -1,13 +1,13 @@
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
-import { revertCounters } from './may-differ.ts';
-import type { Meddling, Stage, Workload } from './workload.ts';
+import { revertCounterDiffIds } from './may-differ.ts';
+import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
 
 /** People and programs that write to what is ours, and another operator that thinks the same of it. */
 
 const kinds = ['MariaDB', 'Memcached', 'Keystone'];
 const resources = ['MariaDB/mariadb', 'Memcached/memcached', 'Keystone/keystone'];
 
-const touched: readonly (readonly [ResourceType, string])[] = [
+const editedObjects: readonly (readonly [ResourceType, string])[] = [
   [Builtin.Secret, 'keystone-db-password'],
   [Builtin.Secret, 'keystone-fernet-keys'],
   [Builtin.Secret, 'keystone-config'],
@@ -20,7 +20,7 @@ const touched: readonly (readonly [ResourceType, string])[] = [
 ];
 
 /** What takes away one sign of whose an object is. Both at once of data is to take it away for good. */
-const strips: readonly ((object: KubeObject) => object)[] = [
+const markerRemovals: readonly ((object: KubeObject) => object)[] = [
   () => ({ metadata: { labels: null } }),
   ({ metadata }) =>
     metadata.annotations?.['openstack.k8s.io/signature'] === undefined ? {} : { metadata: { ownerReferences: null } },
@@ -30,62 +30,62 @@ const strips: readonly ((object: KubeObject) => object)[] = [
   }),
 ];
 
-const harmed = (type: ResourceType, name: string, patchOf: (object: KubeObject) => object): Meddling => {
-  return async (stage) => {
-    const found = stage.find(type, name);
-    if (found !== undefined) await stage.person.mergePatch(type, { namespace: 'cloud', name }, patchOf(found));
+const patchAction = (type: ResourceType, name: string, patchOf: (object: KubeObject) => object): UserAction => {
+  return async (ctx) => {
+    const found = ctx.find(type, name);
+    if (found !== undefined) await ctx.userClient.mergePatch(type, { namespace: 'cloud', name }, patchOf(found));
   };
 };
 
-async function up(stage: Stage): Promise<void> {
+async function bringUp(ctx: ScenarioContext): Promise<void> {
   for (const resource of resources) {
     const [kind = '', name = ''] = resource.split('/');
-    await stage.apply(kind, name);
+    await ctx.apply(kind, name);
   }
-  await stage.ready(...resources);
+  await ctx.waitForReady(...resources);
 }
 
-const writers: Workload = {
+const foreignWriters: SimulationWorkload = {
   name: 'keystone upgrade among foreign writers',
   kinds,
-  mayDiffer: { inRandomRuns: revertCounters(...touched.map(([type, name]) => `${type.kind}/${name}`)) },
-  isRestless: true,
-  meddling: [
-    ...touched.flatMap(([type, name]) => strips.map((strip) => harmed(type, name, strip))),
-    harmed(Builtin.Deployment, 'keystone-api', () => ({ spec: { replicas: 4 } })),
-    harmed(Builtin.Secret, 'keystone-config', () => ({ data: { 'keystone.conf': 'eA==' } })),
+  mayDiffer: { inRandomRuns: revertCounterDiffIds(...editedObjects.map(([type, name]) => `${type.kind}/${name}`)) },
+  ignoreGenerations: true,
+  userActions: [
+    ...editedObjects.flatMap(([type, name]) => markerRemovals.map((removal) => patchAction(type, name, removal))),
+    patchAction(Builtin.Deployment, 'keystone-api', () => ({ spec: { replicas: 4 } })),
+    patchAction(Builtin.Secret, 'keystone-config', () => ({ data: { 'keystone.conf': 'eA==' } })),
   ],
-  before: up,
-  story: async (stage) => {
-    await stage.patch('Keystone', 'keystone', { spec: { image: 'quay.io/openstack.kolla/keystone:2026.1-newer' } });
-    await stage.pass(90_000);
-    await stage.ready(...resources);
+  setup: bringUp,
+  run: async (ctx) => {
+    await ctx.patch('Keystone', 'keystone', { spec: { image: 'quay.io/openstack.kolla/keystone:2026.1-newer' } });
+    await ctx.advanceTime(90_000);
+    await ctx.waitForReady(...resources);
   },
 };
 
 /** What there is, and how often it was changed. */
-function versions(stage: Stage): string {
-  const types = [...kinds.map((kind) => stage.typeOf(kind)), ...touched.map(([type]) => type)];
-  const found = [...new Set(types)].flatMap((type) => stage.list(type));
+function snapshotVersions(ctx: ScenarioContext): string {
+  const types = [...kinds.map((kind) => ctx.typeOf(kind)), ...editedObjects.map(([type]) => type)];
+  const found = [...new Set(types)].flatMap((type) => ctx.list(type));
   return found.map(({ kind, metadata: { name, resourceVersion } }) => `${kind}/${name} ${resourceVersion}`).join('\n');
 }
 
-const rival: Workload = {
+const secondOperator: SimulationWorkload = {
   name: 'keystone and another operator',
   kinds,
-  before: up,
-  story: async (stage) => {
-    const before = versions(stage);
-    const other = stage.operator.rival();
-    const isSame = (): boolean => versions(stage) === before;
-    for (let second = 0; second < 60 && isSame(); second++) await stage.pass(1_000);
-    const isQuiet = isSame();
-    stage.check('another operator leaves all as it is', isQuiet);
+  setup: bringUp,
+  run: async (ctx) => {
+    const before = snapshotVersions(ctx);
+    const installation = ctx.operator.startSecondOperator();
+    const isSame = (): boolean => snapshotVersions(ctx) === before;
+    for (let second = 0; second < 60 && isSame(); second++) await ctx.advanceTime(1_000);
+    const isUnchanged = isSame();
+    ctx.check('another operator leaves all as it is', isUnchanged);
     // Two that fight write without end.
-    if (!isQuiet) other.end();
-    await stage.patch('Keystone', 'keystone', { spec: { replicas: 2 } });
-    await stage.ready(...resources);
+    if (!isUnchanged) installation.stop();
+    await ctx.patch('Keystone', 'keystone', { spec: { replicas: 2 } });
+    await ctx.waitForReady(...resources);
   },
 };
 
-export const foreign: readonly Workload[] = [writers, rival];
+export const foreignWriterWorkloads: readonly SimulationWorkload[] = [foreignWriters, secondOperator];

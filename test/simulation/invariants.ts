@@ -1,18 +1,18 @@
-import { data } from './invariants/data.ts';
-import { deletion } from './invariants/deletion.ts';
-import { effects } from './invariants/effects.ts';
-import { jobs } from './invariants/jobs.ts';
-import { leadership } from './invariants/leadership.ts';
-import { members } from './invariants/members.ts';
-import { outsiders } from './invariants/outsiders.ts';
-import { ownership } from './invariants/ownership.ts';
-import { ordered } from './invariants/phases.ts';
-import { releases } from './invariants/releases.ts';
-import { rollouts } from './invariants/rollouts.ts';
-import { status } from './invariants/status.ts';
-import { taint } from './invariants/taint.ts';
-import { traffic } from './invariants/traffic.ts';
-import type { Check, Truth } from './truth.ts';
+import { createDataSafetyChecker } from './invariants/data.ts';
+import { createDeletionChecker } from './invariants/deletion.ts';
+import { createJobEffectChecker } from './invariants/effects.ts';
+import { createJobOrderChecker } from './invariants/jobs.ts';
+import { createLeadershipChecker } from './invariants/leadership.ts';
+import { createClusterMembershipChecker } from './invariants/members.ts';
+import { createUnownedObjectChecker } from './invariants/outsiders.ts';
+import { createOwnershipChecker } from './invariants/ownership.ts';
+import { createPhaseOrderChecker } from './invariants/phases.ts';
+import { createUpgradeOrderChecker } from './invariants/releases.ts';
+import { createRolloutChecker } from './invariants/rollouts.ts';
+import { createStatusChecker } from './invariants/status.ts';
+import { createSecretLeakChecker } from './invariants/taint.ts';
+import { createWriteRateChecker } from './invariants/traffic.ts';
+import type { InvariantChecker, InvariantContext } from './truth.ts';
 
 /**
  * What always holds, looked at with each request and each change of the world:
@@ -38,23 +38,23 @@ import type { Check, Truth } from './truth.ts';
  *
  * Liveness (L1, L3, L5), end state and counts are the oracle's.
  */
-export function invariants(truth: Truth, log: readonly string[]) {
-  const counted = traffic(truth);
-  const all: readonly Check[] = [
-    jobs(truth),
-    rollouts(truth),
-    effects(truth),
-    data(truth),
-    ownership(truth),
-    outsiders(truth),
-    members(truth),
-    deletion(truth),
-    ordered(truth),
-    releases(truth),
-    status(truth),
-    leadership(truth),
-    counted,
-    taint(truth, log),
+export function createInvariantCheckers(ctx: InvariantContext, log: readonly string[]) {
+  const trafficChecker = createWriteRateChecker(ctx);
+  const all: readonly InvariantChecker[] = [
+    createJobOrderChecker(ctx),
+    createRolloutChecker(ctx),
+    createJobEffectChecker(ctx),
+    createDataSafetyChecker(ctx),
+    createOwnershipChecker(ctx),
+    createUnownedObjectChecker(ctx),
+    createClusterMembershipChecker(ctx),
+    createDeletionChecker(ctx),
+    createPhaseOrderChecker(ctx),
+    createUpgradeOrderChecker(ctx),
+    createStatusChecker(ctx),
+    createLeadershipChecker(ctx),
+    trafficChecker,
+    createSecretLeakChecker(ctx, log),
   ];
-  return { all, traffic: counted };
+  return { all, traffic: trafficChecker };
 }

@@ -1,151 +1,164 @@
 import { Builtin } from '../../src/kube/object.ts';
-import { clusterOf } from '../support/clusters.ts';
-import { everyKind, risen } from './clouds.ts';
-import { answers } from './invariants/members.ts';
-import { fields } from './may-differ.ts';
-import { knownMs } from './truth.ts';
-import type { Meddling, Stage, Workload } from './workload.ts';
-import { common, newer, type Cast } from './workloads.ts';
+import { clusteredSpecByKind } from '../support/clusters.ts';
+import { componentKindNames, deployControlPlane } from './clouds.ts';
+import { isPodServing } from './invariants/members.ts';
+import { fieldDiffIds } from './may-differ.ts';
+import { maxObservationDelayMs } from './truth.ts';
+import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
+import { buildLifecycleWorkloads, newerImage, type KindFixture } from './workloads.ts';
 
 /** Clusters, of which any one member may be lost: `--members`. */
 
-interface Cluster extends Cast {
+interface ClusterFixture extends KindFixture {
   /** The StatefulSet whose members are looked at. */
-  readonly set: string;
+  readonly statefulSet: string;
   /** What makes a cluster of so many. */
-  readonly of: (members: number) => object;
+  readonly specForSize: (members: number) => object;
   /** The field that asks for larger volumes. */
-  readonly storage: string;
+  readonly storageField: string;
   /** Entries for `mayDiffer` when scaling up is reverted as soon as `set` has a second member. */
   readonly mayGrowBeforeRollback: readonly string[];
 }
 
-function cluster(kind: string, name: string, rest: Partial<Cluster> = {}): Cluster {
-  const of = clusterOf[kind]!;
+function defineCluster(kind: string, name: string, rest: Partial<ClusterFixture> = {}): ClusterFixture {
+  const specForSize = clusteredSpecByKind[kind]!;
   const change = { spec: { resources: { limits: { memory: '1Gi' } } } };
-  const cast = { kind, name, kinds: [kind], resources: [`${kind}/${name}`], spec: of(3), change };
-  return { ...cast, of, set: name, storage: 'storage', mayGrowBeforeRollback: [], ...rest };
+  const fixture = { kind, name, kinds: [kind], resources: [`${kind}/${name}`], spec: specForSize(3), change };
+  return { ...fixture, specForSize, statefulSet: name, storageField: 'storage', mayGrowBeforeRollback: [], ...rest };
 }
 
-const clusters: readonly Cluster[] = [
-  cluster('MariaDB', 'mariadb'),
-  cluster('RabbitMQ', 'rabbitmq'),
-  cluster('OVNNetwork', 'ovn', {
-    set: 'ovn-nb-db',
-    storage: 'dbStorage',
+const clusters: readonly ClusterFixture[] = [
+  defineCluster('MariaDB', 'mariadb'),
+  defineCluster('RabbitMQ', 'rabbitmq'),
+  defineCluster('OVNNetwork', 'ovn', {
+    statefulSet: 'ovn-nb-db',
+    storageField: 'dbStorage',
     // The southbound database scales independently, so its additional volumes may not have been recorded yet.
-    mayGrowBeforeRollback: fields(
+    mayGrowBeforeRollback: fieldDiffIds(
       'OVNNetwork/ovn',
       'status.machine.checkpoint.volumes.sb-db-data-1',
       'status.machine.checkpoint.volumes.sb-db-data-2',
     ),
-    newer: 'quay.io/openstack.kolla/ovn-nb-db-server:2026.1-newer',
+    newerImage: 'quay.io/openstack.kolla/ovn-nb-db-server:2026.1-newer',
   }),
 ];
 
 /** Each member on a node of its own, and none that is back within a moment. */
-const world: Workload['world'] = { nodes: ['a', 'b', 'c'].map((name) => ({ name })), delays: 'real-looking' };
+const world: SimulationWorkload['world'] = { nodes: ['a', 'b', 'c'].map((name) => ({ name })), delays: 'real-looking' };
 
 /** One that dies, at any moment. */
-const losses = ({ set }: Cluster): Meddling[] =>
-  [0, 1, 2].map((ordinal) => (stage) => stage.remove(Builtin.Pod, `${set}-${ordinal}`));
+const podDeletions = ({ statefulSet }: ClusterFixture): UserAction[] =>
+  [0, 1, 2].map((ordinal) => (ctx) => ctx.remove(Builtin.Pod, `${statefulSet}-${ordinal}`));
 
-function storiesOf(one: Cluster): Workload[] {
-  const { kind, name, kinds, set, of, newer: image = newer } = one;
+function workloadsFor(cluster: ClusterFixture): SimulationWorkload[] {
+  const { kind, name, kinds, statefulSet, specForSize, newerImage: image = newerImage } = cluster;
   const self = `${kind}/${name}`;
-  const write = (stage: Stage, spec: object): Promise<void> => stage.patch(kind, name, { spec });
+  const patchSpec = (ctx: ScenarioContext, spec: object): Promise<void> => ctx.patch(kind, name, { spec });
   /** The first one answers nobody, and that is known. */
-  const lost = async (stage: Stage): Promise<() => void> => {
-    const end = stage.behave(`${set}-0`, { neverReady: true });
-    await stage.pass(knownMs);
-    return end;
+  const breakFirstMember = async (ctx: ScenarioContext): Promise<() => void> => {
+    const restorePods = ctx.setPodBehavior(`${statefulSet}-0`, { neverReady: true });
+    await ctx.advanceTime(maxObservationDelayMs);
+    return restorePods;
   };
-  const tell = (what: string, first: object, story: Workload['story']): Workload => ({
-    name: `${kind.toLowerCase()} ${what}`,
+  const defineWorkload = (title: string, initialSpec: object, run: SimulationWorkload['run']): SimulationWorkload => ({
+    name: `${kind.toLowerCase()} ${title}`,
     kinds,
-    before: async (stage) => {
-      await stage.apply(kind, name, first);
-      await stage.ready(self);
-      await stage.pass(knownMs);
+    setup: async (ctx) => {
+      await ctx.apply(kind, name, initialSpec);
+      await ctx.waitForReady(self);
+      await ctx.advanceTime(maxObservationDelayMs);
     },
-    story: async (stage) => {
-      await story(stage);
-      await stage.ready(self);
+    run: async (ctx) => {
+      await run(ctx);
+      await ctx.waitForReady(self);
     },
   });
   return [
-    tell('growth', {}, (stage) => write(stage, of(3))),
-    tell('shrinking', of(3), (stage) => write(stage, of(1))),
+    defineWorkload('growth', {}, (ctx) => patchSpec(ctx, specForSize(3))),
+    defineWorkload('shrinking', specForSize(3), (ctx) => patchSpec(ctx, specForSize(1))),
     {
-      ...tell('growth taken back', {}, async (stage) => {
-        await write(stage, of(3));
-        await stage.until('there is another member', () => stage.find(Builtin.Pod, `${set}-1`) !== undefined);
-        await write(stage, of(1));
+      ...defineWorkload('growth taken back', {}, async (ctx) => {
+        await patchSpec(ctx, specForSize(3));
+        await ctx.waitFor('there is another member', () => ctx.find(Builtin.Pod, `${statefulSet}-1`) !== undefined);
+        await patchSpec(ctx, specForSize(1));
       }),
-      isRestless: true,
-      mayDiffer: { always: one.mayGrowBeforeRollback },
+      ignoreGenerations: true,
+      mayDiffer: { always: cluster.mayGrowBeforeRollback },
     },
-    tell('shrinking while one is away', of(3), async (stage) => {
-      const end = await lost(stage);
-      await write(stage, of(1));
-      await stage.pass(120_000);
-      end();
+    defineWorkload('shrinking while one is away', specForSize(3), async (ctx) => {
+      const restorePods = await breakFirstMember(ctx);
+      await patchSpec(ctx, specForSize(1));
+      await ctx.advanceTime(120_000);
+      restorePods();
     }),
-    tell('larger volumes', of(3), (stage) => write(stage, { [one.storage]: { size: '20Gi' } })),
-    tell('volume lost', of(3), async (stage) => {
-      const claim = () => stage.find(Builtin.PersistentVolumeClaim, `data-${set}-1`)?.metadata.uid;
+    defineWorkload('larger volumes', specForSize(3), (ctx) =>
+      patchSpec(ctx, { [cluster.storageField]: { size: '20Gi' } }),
+    ),
+    defineWorkload('volume lost', specForSize(3), async (ctx) => {
+      const claim = () => ctx.find(Builtin.PersistentVolumeClaim, `data-${statefulSet}-1`)?.metadata.uid;
       const before = claim();
-      await stage.remove(Builtin.PersistentVolumeClaim, `data-${set}-1`);
-      await stage.remove(Builtin.Pod, `${set}-1`);
-      await stage.until('there is another', () => ![undefined, before].includes(claim()));
+      await ctx.remove(Builtin.PersistentVolumeClaim, `data-${statefulSet}-1`);
+      await ctx.remove(Builtin.Pod, `${statefulSet}-1`);
+      await ctx.waitFor('there is another', () => ![undefined, before].includes(claim()));
     }),
-    tell('set lost', of(3), async (stage) => {
-      const before = stage.find(Builtin.StatefulSet, set)?.metadata.uid;
-      await stage.remove(Builtin.StatefulSet, set);
-      await stage.until('there is another', () => {
-        const now = stage.find(Builtin.StatefulSet, set)?.metadata.uid;
-        return now !== undefined && now !== before;
+    defineWorkload('set lost', specForSize(3), async (ctx) => {
+      const before = ctx.find(Builtin.StatefulSet, statefulSet)?.metadata.uid;
+      await ctx.remove(Builtin.StatefulSet, statefulSet);
+      await ctx.waitFor('there is another', () => {
+        const currentUid = ctx.find(Builtin.StatefulSet, statefulSet)?.metadata.uid;
+        return currentUid !== undefined && currentUid !== before;
       });
     }),
-    tell('upgrade while one is away', of(3), async (stage) => {
-      const end = await lost(stage);
-      await write(stage, { image });
-      await stage.pass(120_000);
-      end();
+    defineWorkload('upgrade while one is away', specForSize(3), async (ctx) => {
+      const restorePods = await breakFirstMember(ctx);
+      await patchSpec(ctx, { image });
+      await ctx.advanceTime(120_000);
+      restorePods();
     }),
-    tell('upgrade whose first deletion is late', of(3), async (stage) => {
-      const pod = (ordinal: number) => stage.find(Builtin.Pod, `${set}-${ordinal}`);
-      const first = pod(0)?.metadata.uid;
-      const late = stage.operator.delay(
-        ({ verb, name: of }) => verb === 'delete' && of === `${set}-0` && !answers(pod(0)),
+    defineWorkload('upgrade whose first deletion is late', specForSize(3), async (ctx) => {
+      const pod = (ordinal: number) => ctx.find(Builtin.Pod, `${statefulSet}-${ordinal}`);
+      const oldUid = pod(0)?.metadata.uid;
+      const delayed = ctx.operator.delayRequests(
+        ({ verb, name: podName }) => verb === 'delete' && podName === `${statefulSet}-0` && !isPodServing(pod(0)),
       );
-      const end = await lost(stage);
-      await write(stage, { image });
-      await stage.until('the first is to be replaced', () => late.count() > 0 || pod(0)?.metadata.uid !== first);
-      end();
-      await stage.until('it answers', () => answers(pod(0)));
-      const isOver = (): boolean => late.count() === 0 || pod(0)?.metadata.uid !== first;
-      await stage.until('it is the turn of another', () => !answers(pod(1)) || !answers(pod(2)) || isOver());
-      late.arrive();
+      const restorePods = await breakFirstMember(ctx);
+      await patchSpec(ctx, { image });
+      await ctx.waitFor('the first is to be replaced', () => delayed.count() > 0 || pod(0)?.metadata.uid !== oldUid);
+      restorePods();
+      await ctx.waitFor('it answers', () => isPodServing(pod(0)));
+      const isRaceOver = (): boolean => delayed.count() === 0 || pod(0)?.metadata.uid !== oldUid;
+      await ctx.waitFor(
+        'it is the turn of another',
+        () => !isPodServing(pod(1)) || !isPodServing(pod(2)) || isRaceOver(),
+      );
+      delayed.deliver();
     }),
   ];
 }
 
 const controlPlane = 'OpenStackControlPlane';
-const whole = { kinds: [...everyKind, controlPlane], world };
+const controlPlaneOptions = { kinds: [...componentKindNames, controlPlane], world };
 
-export const members: readonly Workload[] = [
-  ...clusters.flatMap((one) =>
-    [...common(one), ...storiesOf(one)].map((workload) => ({ ...workload, world, meddling: losses(one) })),
+export const clusterWorkloads: readonly SimulationWorkload[] = [
+  ...clusters.flatMap((cluster) =>
+    [...buildLifecycleWorkloads(cluster), ...workloadsFor(cluster)].map((workload) => ({
+      ...workload,
+      world,
+      userActions: podDeletions(cluster),
+    })),
   ),
-  { ...whole, name: 'control plane HA from the start', story: (stage) => risen(stage, { availability: 'HA' }) },
   {
-    ...whole,
+    ...controlPlaneOptions,
+    name: 'control plane HA from the start',
+    run: (ctx) => deployControlPlane(ctx, { availability: 'HA' }),
+  },
+  {
+    ...controlPlaneOptions,
     name: 'control plane HA from now on',
-    before: risen,
-    story: async (stage) => {
-      await stage.patch(controlPlane, 'cloud', { spec: { availability: 'HA' } });
-      await stage.ready(`${controlPlane}/cloud`);
+    setup: deployControlPlane,
+    run: async (ctx) => {
+      await ctx.patch(controlPlane, 'cloud', { spec: { availability: 'HA' } });
+      await ctx.waitForReady(`${controlPlane}/cloud`);
     },
   },
 ];

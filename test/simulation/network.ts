@@ -1,13 +1,13 @@
 import { ApiError } from '../../src/kube/errors.ts';
 import type { Clock } from '../../src/kube/ports.ts';
-import type { Store } from '../../src/sandbox/store/store.ts';
-import { refusalOf, type EventFault, type Request, type RequestFault } from './faults.ts';
-import type { Delayed } from './workload.ts';
+import type { ObjectStore } from '../../src/sandbox/store/store.ts';
+import { apiErrorForFault, type WatchEventFault, type SimulatedRequest, type RequestFault } from './faults.ts';
+import type { DelayedRequests } from './workload.ts';
 
 /** What happens on the way between operators and their API server. */
-export interface Weather {
-  request(request: Request): RequestFault | undefined;
-  event(number: number, process: string): EventFault | undefined;
+export interface FaultProfile {
+  request(request: SimulatedRequest): RequestFault | undefined;
+  event(number: number, process: string): WatchEventFault | undefined;
   /** From sending to the effect. */
   latencyMs(): number;
   /** From a change to its event. */
@@ -15,98 +15,106 @@ export interface Weather {
 }
 
 /** Told of everything that goes over the wire, as the wire sees it. */
-export interface Observer {
+export interface RequestObserver {
   /** A request leaves its process. */
-  sent(request: Request): void;
+  onRequestSent(request: SimulatedRequest): void;
   /** Its process has an answer, or waits no more. */
-  settled(request: Request): void;
+  onRequestSettled(request: SimulatedRequest): void;
   /** It took effect, or was refused, at the server. */
-  done(request: Request, changed: boolean, refused: unknown): void;
+  onRequestProcessed(request: SimulatedRequest, changed: boolean, error: unknown): void;
 }
 
 /** Longer than a lease, so that another process leads when a paused one goes on. */
 const pauseMs = 25_000;
 
-export class Network {
+export class SimulatedNetwork {
   readonly #clock: Clock;
-  readonly #store: Store;
-  readonly #observer: Observer;
+  readonly #store: ObjectStore;
+  readonly #observer: RequestObserver;
   /** May be exchanged at any time; undefined: nothing goes wrong. */
-  weather: Weather | undefined;
+  faultProfile: FaultProfile | undefined;
   /** Faults happen, and are counted, only while this holds. */
-  isOpen = false;
+  areFaultsEnabled = false;
   /** The operator whose request is taking effect at this moment. */
-  writer: Request | undefined;
+  currentRequest: SimulatedRequest | undefined;
   requests = 0;
   events = 0;
   /** Requests sent and not yet done. */
   pending = 0;
-  readonly faults: { readonly at: string; readonly fault: RequestFault | EventFault }[] = [];
-  readonly log: Request[] = [];
+  readonly faults: { readonly at: string; readonly fault: RequestFault | WatchEventFault }[] = [];
+  readonly log: SimulatedRequest[] = [];
   steps = 0;
   /** How often the server was put back to a copy: what it remembered before says nothing of what it does now. */
   epoch = 0;
 
-  #delay: { readonly holds: (request: Request) => boolean; readonly held: (() => void)[] } | undefined;
+  #delay: { readonly matches: (request: SimulatedRequest) => boolean; readonly deliveries: (() => void)[] } | undefined;
 
-  constructor(clock: Clock, store: Store, observer: Observer) {
+  constructor(clock: Clock, store: ObjectStore, observer: RequestObserver) {
     this.#clock = clock;
     this.#store = store;
     this.#observer = observer;
   }
 
   /** Numbers a request and tells what happens to it. */
-  send(request: Omit<Request, 'number'>): { request: Request; fault: RequestFault | undefined } {
+  send(request: Omit<SimulatedRequest, 'number'>): { request: SimulatedRequest; fault: RequestFault | undefined } {
     this.steps += 1;
-    const numbered: Request = { ...request, number: this.isOpen ? ++this.requests : 0 };
-    if (this.isOpen) this.log.push(numbered);
-    this.#observer.sent(numbered);
-    const fault = this.isOpen ? this.weather?.request(numbered) : undefined;
-    if (fault !== undefined) this.faults.push({ at: describe(numbered), fault });
+    const numbered: SimulatedRequest = { ...request, number: this.areFaultsEnabled ? ++this.requests : 0 };
+    if (this.areFaultsEnabled) this.log.push(numbered);
+    this.#observer.onRequestSent(numbered);
+    const fault = this.areFaultsEnabled ? this.faultProfile?.request(numbered) : undefined;
+    if (fault !== undefined) this.faults.push({ at: describeRequest(numbered), fault });
     return { request: numbered, fault };
   }
 
   /** The same for an event. */
-  deliver(identity: string, what: string): EventFault | undefined {
+  deliver(identity: string, description: string): WatchEventFault | undefined {
     this.steps += 1;
-    if (!this.isOpen) return undefined;
+    if (!this.areFaultsEnabled) return undefined;
     this.events += 1;
-    const fault = this.weather?.event(this.events, identity);
-    if (fault !== undefined) this.faults.push({ at: `event ${this.events} (${what})`, fault });
+    const fault = this.faultProfile?.event(this.events, identity);
+    if (fault !== undefined) this.faults.push({ at: `event ${this.events} (${description})`, fault });
     return fault;
   }
 
   /** See `Stage.operator.delay`. */
-  delay(holds: (request: Request) => boolean): Delayed {
-    const held: (() => void)[] = [];
-    this.#delay = { holds, held };
+  delay(matches: (request: SimulatedRequest) => boolean): DelayedRequests {
+    const deliveries: (() => void)[] = [];
+    this.#delay = { matches, deliveries };
     return {
-      count: () => held.length,
-      arrive: () => {
+      count: () => deliveries.length,
+      deliver: () => {
         this.#delay = undefined;
-        for (const arrive of held.splice(0)) arrive();
+        for (const deliver of deliveries.splice(0)) deliver();
       },
     };
   }
 
   /** Carries one request out as its fault says. Whoever gives up waiting hears so at once; the request goes its way. */
-  async carry<T>(sent: Omit<Request, 'number'>, run: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-    const { request, fault } = this.send(sent);
+  async execute<T>(
+    unnumbered: Omit<SimulatedRequest, 'number'>,
+    run: () => Promise<T>,
+    signal: AbortSignal | undefined,
+  ): Promise<T> {
+    const { request, fault } = this.send(unnumbered);
     try {
-      return await unlessAborted(this.#carry(request, fault, run), signal);
+      return await unlessAborted(this.#executeWithFault(request, fault, run), signal);
     } finally {
-      this.#observer.settled(request);
+      this.#observer.onRequestSettled(request);
     }
   }
 
-  async #carry<T>(request: Request, fault: RequestFault | undefined, run: () => Promise<T>): Promise<T> {
+  async #executeWithFault<T>(
+    request: SimulatedRequest,
+    fault: RequestFault | undefined,
+    run: () => Promise<T>,
+  ): Promise<T> {
     const { process } = request;
-    const what = describe(request);
-    const latency = this.weather?.latencyMs() ?? 1;
-    if (fault === undefined && this.#delay?.holds(request) === true) {
-      this.faults.push({ at: what, fault: 'late' });
-      this.#delay.held.push(() => void this.#at(0, request, run).catch(() => undefined));
-      return process.answer(this.#after(latency, () => Promise.reject(refusalOf('unsent', what))));
+    const description = describeRequest(request);
+    const latency = this.faultProfile?.latencyMs() ?? 1;
+    if (fault === undefined && this.#delay?.matches(request) === true) {
+      this.faults.push({ at: description, fault: 'late' });
+      this.#delay.deliveries.push(() => void this.#processAfter(0, request, run).catch(() => undefined));
+      return process.receive(this.#after(latency, () => Promise.reject(apiErrorForFault('unsent', description))));
     }
     switch (fault) {
       case 'unsent':
@@ -117,64 +125,64 @@ export class Network {
       case 'throttled':
       case 'broken':
       case 'unavailable':
-        return process.answer(this.#after(latency, () => Promise.reject(refusalOf(fault, what))));
+        return process.receive(this.#after(latency, () => Promise.reject(apiErrorForFault(fault, description))));
       case 'unanswered':
-        await this.#at(latency, request, run).catch(() => undefined);
-        return process.answer(Promise.reject(new ApiError('Network', `${what}: the connection was reset`)));
+        await this.#processAfter(latency, request, run).catch(() => undefined);
+        return process.receive(Promise.reject(new ApiError('Network', `${description}: the connection was reset`)));
       case 'late':
-        void this.#at(2_000, request, run).catch(() => undefined);
-        return process.answer(Promise.reject(new ApiError('Network', `${what}: the connection was reset`)));
+        void this.#processAfter(2_000, request, run).catch(() => undefined);
+        return process.receive(Promise.reject(new ApiError('Network', `${description}: the connection was reset`)));
       case 'very late':
-        void this.#at(33_000, request, run).catch(() => undefined);
-        return process.answer(
-          this.#after(30_000, () => Promise.reject(new ApiError('Timeout', `${what}: no answer in time`))),
+        void this.#processAfter(33_000, request, run).catch(() => undefined);
+        return process.receive(
+          this.#after(30_000, () => Promise.reject(new ApiError('Timeout', `${description}: no answer in time`))),
         );
       case 'slow': {
-        const done = this.#at(latency, request, run);
-        done.catch(() => undefined);
-        return process.answer(this.#after(5_000, () => done));
+        const response = this.#processAfter(latency, request, run);
+        response.catch(() => undefined);
+        return process.receive(this.#after(5_000, () => response));
       }
       case 'crash before':
         process.kill();
-        return process.answer(Promise.reject(new Error('it is dead')));
+        return process.receive(Promise.reject(new Error('it is dead')));
       case 'crash after': {
-        const done = this.#at(latency, request, run);
+        const response = this.#processAfter(latency, request, run);
         const die = (): void => process.kill();
-        done.then(die, die);
-        return process.answer(done);
+        response.then(die, die);
+        return process.receive(response);
       }
       case 'pause before': {
         process.pause(pauseMs);
-        return process.answer(this.#at(pauseMs + latency, request, run));
+        return process.receive(this.#processAfter(pauseMs + latency, request, run));
       }
       case 'pause after':
         process.pause(pauseMs);
-        return process.answer(this.#at(latency, request, run));
+        return process.receive(this.#processAfter(latency, request, run));
       case undefined:
-        return process.answer(this.#at(latency, request, run));
+        return process.receive(this.#processAfter(latency, request, run));
     }
   }
 
   /** The server takes it after `ms`: the effect is there at that instant, whoever still waits for the answer. */
-  #at<T>(ms: number, request: Request, run: () => Promise<T>): Promise<T> {
+  #processAfter<T>(ms: number, request: SimulatedRequest, run: () => Promise<T>): Promise<T> {
     this.pending += 1;
     const { epoch } = this;
     return this.#after(ms, () => {
       this.pending -= 1;
       if (this.epoch !== epoch) {
-        return Promise.reject(new ApiError('Network', `${describe(request)}: the server was started anew`));
+        return Promise.reject(new ApiError('Network', `${describeRequest(request)}: the server was started anew`));
       }
       const before = this.#store.version;
-      this.writer = request;
+      this.currentRequest = request;
       // The sandbox does all of it before it returns its promise.
-      const done = run();
-      this.writer = undefined;
+      const response = run();
+      this.currentRequest = undefined;
       const changed = this.#store.version !== before;
-      done.then(
-        () => this.#observer.done(request, changed, undefined),
-        (error: unknown) => this.#observer.done(request, changed, error),
+      response.then(
+        () => this.#observer.onRequestProcessed(request, changed, undefined),
+        (error: unknown) => this.#observer.onRequestProcessed(request, changed, error),
       );
-      return done;
+      return response;
     });
   }
 
@@ -185,7 +193,7 @@ export class Network {
   }
 }
 
-export function describe({ number, verb, type, name, process }: Request): string {
+export function describeRequest({ number, verb, type, name, process }: SimulatedRequest): string {
   return `request ${number} (${process.identity}: ${verb} ${type.kind}${name === '' ? '' : `/${name}`})`;
 }
 
@@ -193,9 +201,9 @@ function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined):
   if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(new ApiError('Network', 'the request was aborted', { cause: signal.reason }));
-    const end = (): void => signal.removeEventListener('abort', abort);
+    const removeListener = (): void => signal.removeEventListener('abort', abort);
     if (signal.aborted) abort();
     else signal.addEventListener('abort', abort, { once: true });
-    promise.then(resolve, reject).finally(end);
+    promise.then(resolve, reject).finally(removeListener);
   });
 }

@@ -2,17 +2,17 @@ import { isDeepStrictEqual } from 'node:util';
 import { type KubeObject, type ResourceType, Builtin } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
 import type { SandboxApi } from '../../src/sandbox/api/api.ts';
-import { at } from './truth.ts';
+import { getPath } from './truth.ts';
 
 /** How a run ended, without what differs from run to run, and what it took. */
-export interface Outcome {
+export interface RunOutcome {
   /** Object → its text. */
   readonly state: ReadonlyMap<string, string>;
   /** `created Job/keystone-db-sync` → how often. */
   readonly counts: ReadonlyMap<string, number>;
 }
 
-const compared: readonly ResourceType[] = [
+const comparedTypes: readonly ResourceType[] = [
   Builtin.Namespace,
   Builtin.Secret,
   Builtin.ConfigMap,
@@ -26,19 +26,19 @@ const compared: readonly ResourceType[] = [
 ];
 
 /** Everything that was asked for by the operator, or could have been hurt by it. Events are told at best. */
-export function stateOf(
+export function captureNormalizedState(
   api: SandboxApi,
   types: readonly ResourceType[],
   secrets: ReadonlyMap<string, string>,
-  isRestless: boolean,
+  ignoreGenerations: boolean,
 ): Map<string, string> {
   const state = new Map<string, string>();
-  for (const type of [...compared, ...types]) {
+  for (const type of [...comparedTypes, ...types]) {
     for (const object of api.list(type).items) {
       const { namespace = '', name } = object.metadata;
       state.set(
         `${type.kind}/${namespace}/${name}`,
-        textOf(api, isRestless ? withoutGenerations(object) : object, secrets),
+        normalizeObject(api, ignoreGenerations ? withoutGenerations(object) : object, secrets),
       );
     }
   }
@@ -46,21 +46,21 @@ export function stateOf(
 }
 
 /** The object with names in the place of what is random, and without times and versions. */
-function textOf(api: SandboxApi, object: KubeObject, secrets: ReadonlyMap<string, string>): string {
+function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyMap<string, string>): string {
   const { resourceVersion: _1, uid: _2, creationTimestamp: _3, managedFields: _4, ...metadata } = object.metadata;
   const copy = structuredClone({ ...object, metadata }) as KubeObject & { status?: Record<string, unknown> };
   const { annotations } = copy.metadata;
-  const record = annotations?.[Annotation.record];
-  if (annotations !== undefined && record !== undefined) {
+  const checkpoint = annotations?.[Annotation.record];
+  if (annotations !== undefined && checkpoint !== undefined) {
     // These travel with the next write that is worth one, so how old they are is up to the run.
-    const { completed: _5, digests: _6, owner: _7, ...rest } = JSON.parse(record) as Record<string, unknown>;
+    const { completed: _5, digests: _6, owner: _7, ...rest } = JSON.parse(checkpoint) as Record<string, unknown>;
     annotations[Annotation.record] = JSON.stringify(rest);
   }
   // A failure of the weather and its end are two more lines of history.
-  const machine = at(copy, 'status', 'machine') as Record<string, unknown> | undefined;
+  const machine = getPath(copy, 'status', 'machine') as Record<string, unknown> | undefined;
   if (machine !== undefined) delete machine['history'];
   delete copy.status?.['outages'];
-  if (object.kind === 'Secret') decode(copy, secrets);
+  if (object.kind === 'Secret') decodeSecretData(copy, secrets);
   // A Deployment's conditions name a ReplicaSet, whose name is a hash; addresses go by turn.
   if (object.kind === 'Deployment') delete copy.status?.['conditions'];
   if (object.kind === 'StatefulSet') {
@@ -74,7 +74,7 @@ function textOf(api: SandboxApi, object: KubeObject, secrets: ReadonlyMap<string
       delete spec['clusterIPs'];
     }
   }
-  let text = JSON.stringify(copy, sorted);
+  let text = JSON.stringify(copy, sortKeys);
   for (const [value, name] of secrets) text = text.replaceAll(value, `<${name}>`);
   return (
     text
@@ -95,13 +95,13 @@ function withoutGenerations(object: KubeObject): KubeObject {
   delete copy.metadata.generation;
   delete copy.metadata.annotations?.['deployment.kubernetes.io/revision'];
   delete copy.status?.['observedGeneration'];
-  for (const condition of (at(copy, 'status', 'conditions') ?? []) as { observedGeneration?: number }[])
+  for (const condition of (getPath(copy, 'status', 'conditions') ?? []) as { observedGeneration?: number }[])
     delete condition.observedGeneration;
   return copy;
 }
 
 /** Equal objects give equal text, whatever order their fields came in. */
-function sorted(_: string, value: unknown): unknown {
+function sortKeys(_: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   // This annotation only records that Pod creation was rejected for a while.
   const fields = Object.entries(value).filter(([name]) => name !== Annotation.askedAgain);
@@ -118,11 +118,11 @@ function nameOfUid(api: SandboxApi, uid: string): string {
 
 /** Addresses go by turn. */
 function nameOfAddress(api: SandboxApi, address: string): string {
-  const found = api.list(Builtin.Service).items.find((one) => at(one, 'spec', 'clusterIP') === address);
+  const found = api.list(Builtin.Service).items.find((service) => getPath(service, 'spec', 'clusterIP') === address);
   return `<address of ${found?.metadata.name ?? 'one that is gone'}>`;
 }
 
-function decode(secret: KubeObject, secrets: ReadonlyMap<string, string>): void {
+function decodeSecretData(secret: KubeObject, secrets: ReadonlyMap<string, string>): void {
   const data = Object.entries((secret['data'] ?? {}) as Record<string, string>).map(([key, value]) => {
     const text = Buffer.from(value, 'base64').toString('latin1');
     const name = secrets.get(text);
@@ -132,7 +132,7 @@ function decode(secret: KubeObject, secrets: ReadonlyMap<string, string>): void 
 }
 
 /** One difference between a run and the fault-free run of the same workload. */
-export interface Difference {
+export interface RunDifference {
   /**
    * Identifies the difference in one of three forms:
    *
@@ -146,8 +146,8 @@ export interface Difference {
 }
 
 /** Compares the end state and the creation and deletion counts of a run with those of the fault-free run. */
-export function differences(baseline: Outcome, run: Outcome): Difference[] {
-  const found: Difference[] = [];
+export function findRunDifferences(baseline: RunOutcome, run: RunOutcome): RunDifference[] {
+  const found: RunDifference[] = [];
   for (const key of new Set([...baseline.state.keys(), ...run.state.keys()])) {
     const [expected, actual] = [baseline.state.get(key), run.state.get(key)];
     if (expected === undefined || actual === undefined)
@@ -161,7 +161,7 @@ export function differences(baseline: Outcome, run: Outcome): Difference[] {
   return found;
 }
 
-function fieldDifferences(key: string, path: readonly string[], expected: unknown, actual: unknown): Difference[] {
+function fieldDifferences(key: string, path: readonly string[], expected: unknown, actual: unknown): RunDifference[] {
   if (isDeepStrictEqual(expected, actual)) return [];
   const [left, right] = [fieldsOf(expected), fieldsOf(actual)];
   const names = left === undefined || right === undefined ? [] : Object.keys({ ...left, ...right });
@@ -173,7 +173,7 @@ function fieldDifferences(key: string, path: readonly string[], expected: unknow
 /** Returns the fields of an object, an array or a serialized object, or undefined. Conditions are keyed by type. */
 function fieldsOf(value: unknown): Record<string, unknown> | undefined {
   if (typeof value === 'string' && value.startsWith('{"')) return JSON.parse(value) as Record<string, unknown>;
-  if (Array.isArray(value) && value.every((item) => at(item, 'lastTransitionTime') !== undefined))
-    return Object.fromEntries(value.map((condition) => [String(at(condition, 'type')), condition]));
+  if (Array.isArray(value) && value.every((item) => getPath(item, 'lastTransitionTime') !== undefined))
+    return Object.fromEntries(value.map((condition) => [String(getPath(condition, 'type')), condition]));
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined;
 }

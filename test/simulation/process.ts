@@ -4,18 +4,18 @@ import type { Clock } from '../../src/kube/ports.ts';
  * One operator process as its machine sees it. Everything that reaches it, a timer, an answer or an event, comes through
  * here: a paused process gets it when it goes on, a dead one never. What it has sent already is on its way all the same.
  */
-export class Process {
+export class SimulatedProcess {
   readonly identity: string;
-  readonly #world: Clock;
-  readonly #held: (() => void)[] = [];
+  readonly #worldClock: Clock;
+  readonly #pendingCallbacks: (() => void)[] = [];
   #isDead = false;
   #isPaused = false;
   /** Called once when it dies. */
   onDeath: () => void = () => {};
 
-  constructor(identity: string, world: Clock) {
+  constructor(identity: string, worldClock: Clock) {
     this.identity = identity;
-    this.#world = world;
+    this.#worldClock = worldClock;
   }
 
   get isDead(): boolean {
@@ -28,17 +28,17 @@ export class Process {
 
   /** Its clock goes on while it is paused, as CLOCK_BOOTTIME does; its timers ring late. */
   readonly clock: Clock = {
-    now: () => this.#world.now(),
-    monotonic: () => this.#world.monotonic(),
+    now: () => this.#worldClock.now(),
+    monotonic: () => this.#worldClock.monotonic(),
     after: (ms, run) => {
-      let isOff = false;
-      const cancel = this.#world.after(ms, () => {
-        this.reach(() => {
-          if (!isOff) run();
+      let isCancelled = false;
+      const cancel = this.#worldClock.after(ms, () => {
+        this.dispatch(() => {
+          if (!isCancelled) run();
         });
       });
       return () => {
-        isOff = true;
+        isCancelled = true;
         cancel();
       };
     },
@@ -47,32 +47,32 @@ export class Process {
   kill(): void {
     if (this.#isDead) return;
     this.#isDead = true;
-    this.#held.length = 0;
+    this.#pendingCallbacks.length = 0;
     this.onDeath();
   }
 
   pause(ms: number): void {
     if (this.#isPaused || this.#isDead) return;
     this.#isPaused = true;
-    this.#world.after(ms, () => {
+    this.#worldClock.after(ms, () => {
       this.#isPaused = false;
-      for (const run of this.#held.splice(0)) this.reach(run);
+      for (const run of this.#pendingCallbacks.splice(0)) this.dispatch(run);
     });
   }
 
   /** Runs it now, or when the process goes on, or never. */
-  reach(run: () => void): void {
+  dispatch(run: () => void): void {
     if (this.#isDead) return;
-    if (this.#isPaused) this.#held.push(run);
+    if (this.#isPaused) this.#pendingCallbacks.push(run);
     else run();
   }
 
   /** The same answer, when the process can take it. */
-  async answer<T>(promise: Promise<T>): Promise<T> {
+  async receive<T>(promise: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       promise.then(
-        (value) => this.reach(() => resolve(value)),
-        (error: unknown) => this.reach(() => reject(error)),
+        (value) => this.dispatch(() => resolve(value)),
+        (error: unknown) => this.dispatch(() => reject(error)),
       );
     });
   }

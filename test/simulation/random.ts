@@ -1,62 +1,63 @@
-import { seeded } from '../../src/sandbox/test-world.ts';
-import { eventFaults, pauseFaults, requestFaultsFor } from './faults.ts';
-import type { Defect } from './fleet.ts';
-import type { Weather } from './network.ts';
-import { simulate, type Report, type SimulationOptions } from './simulation.ts';
-import type { Meddling, Workload } from './workload.ts';
+import { seededRandom } from '../../src/sandbox/test-world.ts';
+import { watchEventFaults, processPauseFaults, requestFaultsFor } from './faults.ts';
+import type { BugInjection } from './fleet.ts';
+import type { FaultProfile } from './network.ts';
+import { runSimulation, type SimulationReport, type SimulationOptions } from './simulation.ts';
+import type { UserAction, SimulationWorkload } from './workload.ts';
 
 /** What a seed stands for: a workload, one process or two, and how bad the weather is. */
-export interface Schedule {
+export interface RandomFaultSchedule {
   readonly seed: number;
-  readonly workload: Workload;
-  readonly pair: boolean;
-  readonly weather: Weather;
+  readonly workload: SimulationWorkload;
+  readonly hasStandby: boolean;
+  readonly faultProfile: FaultProfile;
   /** What people do besides, and when, in milliseconds from the beginning of the story. */
-  readonly meddling: readonly { readonly atMs: number; readonly what: Meddling }[];
+  readonly userActions: readonly { readonly atMs: number; readonly action: UserAction }[];
 }
 
 /** The schedule of a seed; `among` narrows the workloads, and with it what a seed means. */
-export function scheduleOf(seed: number, among: readonly Workload[]): Schedule {
-  const random = seeded(seed);
+export function generateFaultSchedule(seed: number, workloads: readonly SimulationWorkload[]): RandomFaultSchedule {
+  const random = seededRandom(seed);
   const pick = <T>(list: readonly T[]): T => list[Math.floor(random.fraction() * list.length)]!;
-  const workload = pick(among);
-  const pair = random.fraction() < 0.3;
-  const share = pick([0.01, 0.03, 0.1, 0.25]);
-  const latency = pick([1, 1, 20, 500]);
-  const lag = pick([0, 5, 50, 2_000]);
+  const workload = pick(workloads);
+  const hasStandby = random.fraction() < 0.3;
+  const faultProbability = pick([0.01, 0.03, 0.1, 0.25]);
+  const maxLatencyMs = pick([1, 1, 20, 500]);
+  const maxLagMs = pick([0, 5, 50, 2_000]);
   /** A storm passes: it all ends well only where it may end at all. */
-  let left = pick([2, 5, 20, 60]);
-  const strikes = (): boolean => left > 0 && random.fraction() < share && left-- > 0;
-  const { meddling: repertoire = [] } = workload;
-  const meddling = Array.from({ length: repertoire.length === 0 ? 0 : pick([0, 2, 4, 8]) }, () => ({
+  let remainingFaults = pick([2, 5, 20, 60]);
+  const shouldInjectFault = (): boolean =>
+    remainingFaults > 0 && random.fraction() < faultProbability && remainingFaults-- > 0;
+  const { userActions: availableActions = [] } = workload;
+  const userActions = Array.from({ length: availableActions.length === 0 ? 0 : pick([0, 2, 4, 8]) }, () => ({
     atMs: Math.floor(random.fraction() * pick([50, 1_000, 80_000])),
-    what: pick(repertoire),
+    action: pick(availableActions),
   }));
   return {
     seed,
     workload,
-    pair,
-    meddling,
-    weather: {
+    hasStandby,
+    userActions,
+    faultProfile: {
       request: (request) => {
-        if (!strikes()) return undefined;
-        return pick([...requestFaultsFor(request), ...(pair ? pauseFaults : [])]);
+        if (!shouldInjectFault()) return undefined;
+        return pick([...requestFaultsFor(request), ...(hasStandby ? processPauseFaults : [])]);
       },
-      event: () => (strikes() ? pick(eventFaults) : undefined),
-      latencyMs: () => 1 + Math.floor(random.fraction() * latency),
-      lagMs: () => Math.floor(random.fraction() * lag),
+      event: () => (shouldInjectFault() ? pick(watchEventFaults) : undefined),
+      latencyMs: () => 1 + Math.floor(random.fraction() * maxLatencyMs),
+      lagMs: () => Math.floor(random.fraction() * maxLagMs),
     },
   };
 }
 
 /** Runs a schedule, optionally on an operator with an injected bug. */
-export function runSchedule(
-  { seed, workload, weather, pair, meddling }: Schedule,
-  defect: Defect = {},
-): Promise<Report> {
-  const meddle: SimulationOptions['meddle'] = (stage, after) => {
+export function runFaultSchedule(
+  { seed, workload, faultProfile, hasStandby, userActions }: RandomFaultSchedule,
+  injection: BugInjection = {},
+): Promise<SimulationReport> {
+  const scheduleUserActions: SimulationOptions['scheduleUserActions'] = (ctx, after) => {
     // What is not there at that moment cannot be harmed.
-    for (const { atMs, what } of meddling) after(atMs, () => what(stage).catch(() => undefined));
+    for (const { atMs, action } of userActions) after(atMs, () => action(ctx).catch(() => undefined));
   };
-  return simulate(workload, { seed, weather, size: pair ? 2 : 1, defect, meddle });
+  return runSimulation(workload, { seed, faultProfile, size: hasStandby ? 2 : 1, injection, scheduleUserActions });
 }

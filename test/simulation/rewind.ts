@@ -1,100 +1,104 @@
 import { Builtin } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
-import { recreations } from './may-differ.ts';
-import type { Stage, Workload } from './workload.ts';
+import { recreationDiffIds } from './may-differ.ts';
+import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 
 const services = ['MariaDB', 'Memcached', 'Keystone'];
 const keystone = 'Keystone/keystone';
-const newer = 'quay.io/openstack.kolla/other:2026.1-newer';
-const debug = (value: string): object => ({
+const newerImage = 'quay.io/openstack.kolla/other:2026.1-newer';
+const debugConfigPatch = (value: string): object => ({
   spec: { extraConfig: [{ file: 'keystone.conf', section: 'DEFAULT', key: 'debug', value }] },
 });
-const rotated = (nonce: string): object => ({
+const rotationPatch = (nonce: string): object => ({
   metadata: { annotations: { [Annotation.rotate]: `db-password=${nonce}` } },
 });
 
-async function bringUp(stage: Stage): Promise<void> {
-  for (const kind of services) await stage.apply(kind, kind.toLowerCase());
-  await stage.ready('MariaDB/mariadb', 'Memcached/memcached', keystone);
+async function bringUp(ctx: ScenarioContext): Promise<void> {
+  for (const kind of services) await ctx.apply(kind, kind.toLowerCase());
+  await ctx.waitForReady('MariaDB/mariadb', 'Memcached/memcached', keystone);
 }
 
-async function passwordRotatedFor(stage: Stage, nonce: string): Promise<void> {
-  await stage.patch('Keystone', 'keystone', rotated(nonce));
-  await stage.until(`the password is rotated for ${nonce}`, () => {
-    const secret = stage.find(Builtin.Secret, 'keystone-db-password');
+async function rotatePassword(ctx: ScenarioContext, nonce: string): Promise<void> {
+  await ctx.patch('Keystone', 'keystone', rotationPatch(nonce));
+  await ctx.waitFor(`the password is rotated for ${nonce}`, () => {
+    const secret = ctx.find(Builtin.Secret, 'keystone-db-password');
     return secret?.metadata.annotations?.[Annotation.rotatedFor] === `db-password=${nonce}`;
   });
-  await stage.pass(60_000);
-  await stage.ready(keystone);
+  await ctx.advanceTime(60_000);
+  await ctx.waitForReady(keystone);
 }
 
-interface Deed {
+interface RestoreCase {
   readonly name: string;
   /** Done, and undone by the copy that is put back; leaves nothing behind that it would not do again. */
-  readonly undone: (stage: Stage) => Promise<void>;
+  readonly beforeRestore: (ctx: ScenarioContext) => Promise<void>;
   /** Wished for afterwards. */
-  readonly wished: (stage: Stage) => Promise<void>;
+  readonly afterRestore: (ctx: ScenarioContext) => Promise<void>;
 }
 
-const deeds: readonly Deed[] = [
+const restoreCases: readonly RestoreCase[] = [
   {
     name: 'a change, and another',
-    undone: async (stage) => {
-      await stage.patch('Keystone', 'keystone', debug('true'));
-      await stage.apply('Memcached', 'undone');
-      await stage.ready(keystone, 'Memcached/undone');
+    beforeRestore: async (ctx) => {
+      await ctx.patch('Keystone', 'keystone', debugConfigPatch('true'));
+      await ctx.apply('Memcached', 'undone');
+      await ctx.waitForReady(keystone, 'Memcached/undone');
     },
-    wished: async (stage) => {
-      await stage.patch('Keystone', 'keystone', debug('false'));
-      await stage.ready(keystone);
+    afterRestore: async (ctx) => {
+      await ctx.patch('Keystone', 'keystone', debugConfigPatch('false'));
+      await ctx.waitForReady(keystone);
     },
   },
   {
     name: 'a Job, and the same again',
-    undone: async (stage) => {
-      await stage.patch('Keystone', 'keystone', { spec: { image: newer } });
-      await stage.ready(keystone);
+    beforeRestore: async (ctx) => {
+      await ctx.patch('Keystone', 'keystone', { spec: { image: newerImage } });
+      await ctx.waitForReady(keystone);
     },
-    wished: async (stage) => {
-      await stage.patch('Keystone', 'keystone', { spec: { image: newer } });
-      await stage.ready(keystone);
+    afterRestore: async (ctx) => {
+      await ctx.patch('Keystone', 'keystone', { spec: { image: newerImage } });
+      await ctx.waitForReady(keystone);
     },
   },
   {
     name: 'a rotation, and another',
-    undone: (stage) => passwordRotatedFor(stage, '1'),
-    wished: (stage) => passwordRotatedFor(stage, '2'),
+    beforeRestore: (ctx) => rotatePassword(ctx, '1'),
+    afterRestore: (ctx) => rotatePassword(ctx, '2'),
   },
 ];
 
 /** etcd is put back to a copy under the operator; what is wished for then comes about as if nothing had been undone. */
-export const rewinds: readonly Workload[] = deeds.map(({ name, undone, wished }) => ({
-  name: `keystone undone: ${name}`,
-  kinds: services,
-  // What was under way for a resource that never was is made for nobody, and collected.
-  mayDiffer: { inRandomRuns: recreations('Service/undone', 'Deployment/undone') },
-  before: bringUp,
-  story: async (stage) => {
-    const putBack = stage.copy();
-    await undone(stage);
-    // The time that never was is long: by their numbers its versions are far ahead.
-    for (let change = 0; change < 40; change++) {
-      await stage.person.mergePatch(
-        Builtin.Namespace,
-        { name: 'cloud' },
-        { metadata: { annotations: { change: `${change}` } } },
-      );
-    }
-    putBack();
-    await stage.pass(5_000);
-    await wished(stage);
-  },
-}));
+export const etcdRestoreWorkloads: readonly SimulationWorkload[] = restoreCases.map(
+  ({ name, beforeRestore, afterRestore }) => ({
+    name: `keystone undone: ${name}`,
+    kinds: services,
+    // What was under way for a resource that never was is made for nobody, and collected.
+    mayDiffer: { inRandomRuns: recreationDiffIds('Service/undone', 'Deployment/undone') },
+    setup: bringUp,
+    run: async (ctx) => {
+      const restoreEtcd = ctx.snapshotEtcd();
+      await beforeRestore(ctx);
+      // The time that never was is long: by their numbers its versions are far ahead.
+      for (let change = 0; change < 40; change++) {
+        await ctx.userClient.mergePatch(
+          Builtin.Namespace,
+          { name: 'cloud' },
+          { metadata: { annotations: { change: `${change}` } } },
+        );
+      }
+      restoreEtcd();
+      await ctx.advanceTime(5_000);
+      await afterRestore(ctx);
+    },
+  }),
+);
 
 /** The same wishes where nothing was undone: what the end has to be like. */
-export const straight: readonly Workload[] = deeds.map(({ name, wished }) => ({
-  name: `keystone: ${name}`,
-  kinds: services,
-  before: bringUp,
-  story: wished,
-}));
+export const etcdRestoreBaselineWorkloads: readonly SimulationWorkload[] = restoreCases.map(
+  ({ name, afterRestore }) => ({
+    name: `keystone: ${name}`,
+    kinds: services,
+    setup: bringUp,
+    run: afterRestore,
+  }),
+);

@@ -1,15 +1,15 @@
 /** Replays a simulation run, or runs more of a campaign than the test tiers do. See docs/contributing/simulation.md. */
 import { parseArgs } from 'node:util';
-import { campaigns, type CampaignName } from './campaigns.ts';
-import { injectedBugs } from './injected-bugs/search.ts';
+import { simulationCampaigns, type CampaignName } from './campaigns.ts';
+import { injectedBugsByCampaign } from './injected-bugs/search.ts';
 import {
-  allStrikes,
-  failureOf,
+  listSingleFaults,
+  runAndDescribeFailure,
   faultFreeTrial,
   randomTrials,
-  sampleStrikes,
+  sampleSingleFaults,
   singleFaultTrial,
-  type Trial,
+  type SimulationTrial,
 } from './trials.ts';
 
 const usage = `Usage: npx node test/simulation/simulate.ts MODE CAMPAIGN [--workload NAME] [--bug NAME] [OPTIONS]
@@ -19,7 +19,7 @@ Modes:
   random        Run random faults. Options: --seed N, --runs N.
   exhaustive    Run single faults. Options: --every N, --seed N, --pair, --fault NAME, --at 'request N'.
 
-Campaigns: ${Object.keys(campaigns).join(', ')}`;
+Campaigns: ${Object.keys(simulationCampaigns).join(', ')}`;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -41,29 +41,29 @@ function exitWithError(message: string): never {
 }
 
 function findByName<T extends { readonly name: string }>(all: readonly T[], name: string): T {
-  const names = all.map((one) => one.name).join('\n  ');
-  return all.find((one) => one.name === name) ?? exitWithError(`Unknown name "${name}". Valid names:\n  ${names}`);
+  const names = all.map((item) => item.name).join('\n  ');
+  return all.find((item) => item.name === name) ?? exitWithError(`Unknown name "${name}". Valid names:\n  ${names}`);
 }
 
 const [mode, name = ''] = positionals;
-if (!Object.hasOwn(campaigns, name)) exitWithError(usage);
+if (!Object.hasOwn(simulationCampaigns, name)) exitWithError(usage);
 const campaign = name as CampaignName;
-const all = campaigns[campaign].workloads;
+const all = simulationCampaigns[campaign].workloads;
 const workloads = values.workload === undefined ? all : [findByName(all, values.workload)];
-const bug = values.bug === undefined ? undefined : findByName(injectedBugs.get(campaign) ?? [], values.bug);
+const bug = values.bug === undefined ? undefined : findByName(injectedBugsByCampaign.get(campaign) ?? [], values.bug);
 const seed = Number(values.seed);
 
-async function selectTrials(): Promise<Trial[]> {
+async function selectTrials(): Promise<SimulationTrial[]> {
   if (mode === 'fault-free') return workloads.map((workload) => faultFreeTrial(campaign, workload));
   if (mode === 'random') return randomTrials(campaign, { seed, runs: Number(values.runs) }, workloads);
   if (mode !== 'exhaustive') exitWithError(usage);
-  const trials: Trial[] = [];
+  const trials: SimulationTrial[] = [];
   for (const workload of workloads) {
-    const strikes = (await allStrikes(workload, values.pair))
+    const singleFaults = (await listSingleFaults(workload, values.pair))
       .filter(({ fault }) => values.fault === undefined || fault === values.fault)
-      .filter(({ place, number }) => values.at === undefined || `${place} ${number}` === values.at);
-    for (const strike of sampleStrikes(strikes, Number(values.every), seed))
-      trials.push(singleFaultTrial(campaign, strike));
+      .filter(({ target, number }) => values.at === undefined || `${target} ${number}` === values.at);
+    for (const singleFault of sampleSingleFaults(singleFaults, Number(values.every), seed))
+      trials.push(singleFaultTrial(campaign, singleFault));
   }
   return trials;
 }
@@ -72,7 +72,7 @@ const trials = await selectTrials();
 if (trials.length === 0) exitWithError('No run matches these options.');
 let failed = 0;
 for (const trial of trials) {
-  const failure = await failureOf(trial, bug);
+  const failure = await runAndDescribeFailure(trial, bug);
   if (failure === undefined) continue;
   failed += 1;
   console.log(failure);

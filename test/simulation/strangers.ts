@@ -1,6 +1,6 @@
 import { Builtin, apiVersionOf, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
-import { at } from './truth.ts';
-import type { Stage, Workload } from './workload.ts';
+import { getPath } from './truth.ts';
+import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 
 /**
  * What has a name that a resource wants, and is somebody else's: made before the resource, with all labels and
@@ -10,7 +10,7 @@ import type { Stage, Workload } from './workload.ts';
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
 /** Somebody else's object. */
-interface Planted {
+interface UnownedObject {
   readonly type: ResourceType;
   readonly name: string;
   readonly labels?: Readonly<Record<string, string>>;
@@ -19,7 +19,12 @@ interface Planted {
 }
 
 /** As one of ours of `Kind/name` would look, but for what only the operator can make. */
-function forged(owner: string, name: string, data: Readonly<Record<string, string>>, record?: object): Planted {
+function forgedSecret(
+  owner: string,
+  name: string,
+  data: Readonly<Record<string, string>>,
+  checkpoint?: object,
+): UnownedObject {
   const [kind = '', instance = ''] = owner.split('/');
   const text = Object.fromEntries(Object.entries(data).map(([key, value]) => [key, base64(value)]));
   return {
@@ -34,74 +39,76 @@ function forged(owner: string, name: string, data: Readonly<Record<string, strin
     annotations: {
       'openstack.k8s.io/owner': owner,
       'openstack.k8s.io/signature': `01234567:${'0123456789abcdef'.repeat(2)}`,
-      ...(record === undefined ? {} : { 'openstack.k8s.io/checkpoint': JSON.stringify(record) }),
+      ...(checkpoint === undefined ? {} : { 'openstack.k8s.io/checkpoint': JSON.stringify(checkpoint) }),
     },
     content: { type: 'Opaque', data: text },
   };
 }
 
-const chosen = 'chosen-by-an-outsider-0123456789';
-const fernet = 'b3V0c2lkZXItb3V0c2lkZXItb3V0c2lkZXItb3V0c2k=';
+const forgedPassword = 'chosen-by-an-outsider-0123456789';
+const forgedFernetKey = 'b3V0c2lkZXItb3V0c2lkZXItb3V0c2lkZXItb3V0c2k=';
 const template = {
   metadata: { labels: { app: 'other' } },
   spec: { containers: [{ name: 'other', image: 'registry.example/other:1' }] },
 };
-const claim: Planted = {
+const claim: UnownedObject = {
   type: Builtin.PersistentVolumeClaim,
   name: 'data-mariadb-0',
   content: { spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } } },
 };
-const rootPassword = forged('MariaDB/mariadb', 'mariadb-root-password', { password: chosen });
-const done = { database: 'any', image: 'any', user: 'keystone', password: 'any' };
-const dbPassword = forged(
+const rootPassword = forgedSecret('MariaDB/mariadb', 'mariadb-root-password', { password: forgedPassword });
+const forgedJobInputs = { database: 'any', image: 'any', user: 'keystone', password: 'any' };
+const dbPassword = forgedSecret(
   'Keystone/keystone',
   'keystone-db-password',
-  { password: chosen },
-  { jobs: { 'db-create': done, 'db-sync': done, bootstrap: done } },
+  { password: forgedPassword },
+  { jobs: { 'db-create': forgedJobInputs, 'db-sync': forgedJobInputs, bootstrap: forgedJobInputs } },
 );
 
-function objectOf({ type, name, labels, annotations, content }: Planted): KubeObject {
+function toKubeObject({ type, name, labels, annotations, content }: UnownedObject): KubeObject {
   const metadata = { name, namespace: 'cloud', ...(labels && { labels }), ...(annotations && { annotations }) };
   return { apiVersion: apiVersionOf(type), kind: type.kind, metadata, ...content };
 }
 
-interface Case {
+interface ConflictCase {
   readonly name: string;
   readonly kinds: readonly string[];
   /** Up before. */
-  readonly given: readonly string[];
+  readonly prerequisites: readonly string[];
   readonly resource: string;
-  readonly planted: readonly Planted[];
+  readonly unownedObjects: readonly UnownedObject[];
 }
 
 const keystoneKinds = ['MariaDB', 'Memcached', 'Keystone'];
 const keystone = {
   kinds: keystoneKinds,
-  given: ['MariaDB/mariadb', 'Memcached/memcached'],
+  prerequisites: ['MariaDB/mariadb', 'Memcached/memcached'],
   resource: 'Keystone/keystone',
 };
-const mariadb = { kinds: ['MariaDB'], given: [], resource: 'MariaDB/mariadb' };
+const mariadb = { kinds: ['MariaDB'], prerequisites: [], resource: 'MariaDB/mariadb' };
 
-const cases: readonly Case[] = [
-  { name: 'its root password', ...mariadb, planted: [rootPassword] },
-  { name: 'its volume claim', ...mariadb, planted: [claim] },
+const cases: readonly ConflictCase[] = [
+  { name: 'its root password', ...mariadb, unownedObjects: [rootPassword] },
+  { name: 'its volume claim', ...mariadb, unownedObjects: [claim] },
   {
     name: 'its admin password',
     ...keystone,
-    planted: [forged('Keystone/keystone', 'keystone-admin-password', { password: chosen })],
+    unownedObjects: [forgedSecret('Keystone/keystone', 'keystone-admin-password', { password: forgedPassword })],
   },
   {
     name: 'its token keys',
     ...keystone,
-    planted: [forged('Keystone/keystone', 'keystone-fernet-keys', { '0': fernet, '1': fernet })],
+    unownedObjects: [
+      forgedSecret('Keystone/keystone', 'keystone-fernet-keys', { '0': forgedFernetKey, '1': forgedFernetKey }),
+    ],
   },
-  { name: 'its database password and record', ...keystone, planted: [dbPassword] },
+  { name: 'its database password and record', ...keystone, unownedObjects: [dbPassword] },
   {
     name: 'its Deployment and Service',
     kinds: ['Memcached'],
-    given: [],
+    prerequisites: [],
     resource: 'Memcached/memcached',
-    planted: [
+    unownedObjects: [
       {
         type: Builtin.Deployment,
         name: 'memcached',
@@ -116,17 +123,17 @@ const cases: readonly Case[] = [
   },
 ];
 
-async function split(stage: Stage, resources: readonly string[]): Promise<void> {
+async function applyAndWait(ctx: ScenarioContext, resources: readonly string[]): Promise<void> {
   for (const resource of resources) {
     const [kind = '', name = ''] = resource.split('/');
-    await stage.apply(kind, name);
+    await ctx.apply(kind, name);
   }
-  if (resources.length > 0) await stage.ready(...resources);
+  if (resources.length > 0) await ctx.waitForReady(...resources);
 }
 
-function hasNameConflict(stage: Stage, resource: string): boolean {
+function hasNameConflict(ctx: ScenarioContext, resource: string): boolean {
   const [kind = '', name = ''] = resource.split('/');
-  const conditions = (at(stage.find(stage.typeOf(kind), name), 'status', 'conditions') ?? []) as {
+  const conditions = (getPath(ctx.find(ctx.typeOf(kind), name), 'status', 'conditions') ?? []) as {
     type: string;
     status: string;
     reason: string;
@@ -136,67 +143,72 @@ function hasNameConflict(stage: Stage, resource: string): boolean {
 }
 
 /** It stands in the way of a new resource, and then it goes or is adopted. */
-function inTheWay({ name, kinds, given, resource, planted }: Case, end: 'taken away' | 'adopted'): Workload {
+function nameConflictWorkload(
+  { name, kinds, prerequisites, resource, unownedObjects }: ConflictCase,
+  resolution: 'taken away' | 'adopted',
+): SimulationWorkload {
   const [kind = '', instance = ''] = resource.split('/');
   return {
-    name: `${kind.toLowerCase()} planted ${name}, ${end}`,
+    name: `${kind.toLowerCase()} planted ${name}, ${resolution}`,
     kinds,
-    before: (stage) => split(stage, given),
-    story: async (stage) => {
-      const made: KubeObject[] = [];
-      for (const one of planted) made.push(await stage.plant(one.type, objectOf(one)));
-      await stage.apply(kind, instance);
-      await stage.until(`${resource} says NameConflict`, () => hasNameConflict(stage, resource));
-      await stage.pass(60_000);
-      if (end === 'taken away') {
-        for (const one of planted) await stage.remove(one.type, one.name);
+    setup: (ctx) => applyAndWait(ctx, prerequisites),
+    run: async (ctx) => {
+      const created: KubeObject[] = [];
+      for (const object of unownedObjects) created.push(await ctx.createUnowned(object.type, toKubeObject(object)));
+      await ctx.apply(kind, instance);
+      await ctx.waitFor(`${resource} says NameConflict`, () => hasNameConflict(ctx, resource));
+      await ctx.advanceTime(60_000);
+      if (resolution === 'taken away') {
+        for (const object of unownedObjects) await ctx.remove(object.type, object.name);
       } else {
-        const handed = { metadata: { annotations: { 'openstack.k8s.io/allow-adoption-by': resource } } };
-        for (const { type, name: called } of planted)
-          await stage.person.mergePatch(type, { namespace: 'cloud', name: called }, handed);
-        const adopt = made.map((one) => `${one.kind}/${one.metadata.name}=${one.metadata.uid}`).join(',');
-        await stage.patch(kind, instance, { metadata: { annotations: { 'openstack.k8s.io/adopt': adopt } } });
+        const allowAdoption = { metadata: { annotations: { 'openstack.k8s.io/allow-adoption-by': resource } } };
+        for (const { type, name: objectName } of unownedObjects)
+          await ctx.userClient.mergePatch(type, { namespace: 'cloud', name: objectName }, allowAdoption);
+        const adopt = created
+          .map((object) => `${object.kind}/${object.metadata.name}=${object.metadata.uid}`)
+          .join(',');
+        await ctx.patch(kind, instance, { metadata: { annotations: { 'openstack.k8s.io/adopt': adopt } } });
       }
-      await stage.ready(resource);
-      for (const one of planted) {
-        const uid = made.find(({ metadata }) => metadata.name === one.name)?.metadata.uid;
-        const isThere = stage.find(one.type, one.name)?.metadata.uid === uid;
-        stage.check(`${one.type.kind}/${one.name} was ${end}`, isThere === (end === 'adopted'));
+      await ctx.waitForReady(resource);
+      for (const object of unownedObjects) {
+        const uid = created.find(({ metadata }) => metadata.name === object.name)?.metadata.uid;
+        const stillExists = ctx.find(object.type, object.name)?.metadata.uid === uid;
+        ctx.check(`${object.type.kind}/${object.name} was ${resolution}`, stillExists === (resolution === 'adopted'));
       }
     },
   };
 }
 
 /** A password of a cloud that runs is deleted, and there is another at once. */
-const exchanged: Workload = {
+const replacedPassword: SimulationWorkload = {
   name: 'keystone planted its password in the place of the one it has',
   kinds: keystoneKinds,
-  before: (stage) => split(stage, [...keystone.given, keystone.resource]),
-  story: async (stage) => {
+  setup: (ctx) => applyAndWait(ctx, [...keystone.prerequisites, keystone.resource]),
+  run: async (ctx) => {
     const pods = (): string =>
-      stage
+      ctx
         .list(Builtin.Pod)
         .map(({ metadata }) => metadata.uid)
         .sort()
         .join();
-    const ran = pods();
-    await stage.remove(Builtin.Secret, dbPassword.name);
-    await stage.plant(Builtin.Secret, objectOf(dbPassword));
-    await stage.until('Keystone/keystone says NameConflict', () => hasNameConflict(stage, keystone.resource));
-    await stage.pass(60_000);
-    stage.check('every Pod runs as it did', pods() === ran);
-    await stage.remove(Builtin.Secret, dbPassword.name);
-    await stage.pass(60_000);
-    await stage.ready(keystone.resource);
+    const podsBefore = pods();
+    await ctx.remove(Builtin.Secret, dbPassword.name);
+    await ctx.createUnowned(Builtin.Secret, toKubeObject(dbPassword));
+    await ctx.waitFor('Keystone/keystone says NameConflict', () => hasNameConflict(ctx, keystone.resource));
+    await ctx.advanceTime(60_000);
+    ctx.check('every Pod runs as it did', pods() === podsBefore);
+    await ctx.remove(Builtin.Secret, dbPassword.name);
+    await ctx.advanceTime(60_000);
+    await ctx.waitForReady(keystone.resource);
   },
 };
 
 /** Data can be adopted; what is made again from the spec is better taken away. */
-const isData = ({ planted }: Case): boolean =>
-  planted.every(({ type }) => type === Builtin.Secret || type === Builtin.PersistentVolumeClaim);
+const hasOnlyDataObjects = ({ unownedObjects }: ConflictCase): boolean =>
+  unownedObjects.every(({ type }) => type === Builtin.Secret || type === Builtin.PersistentVolumeClaim);
 
-export const strangers: readonly Workload[] = [
-  ...cases.map((one) => inTheWay(one, 'taken away')),
-  exchanged,
-  ...cases.filter(isData).map((one) => inTheWay(one, 'adopted')),
+export const nameConflictWorkloads: readonly SimulationWorkload[] = [
+  ...cases.map((object) => nameConflictWorkload(object, 'taken away')),
+  replacedPassword,
+  ...cases.filter(hasOnlyDataObjects).map((object) => nameConflictWorkload(object, 'adopted')),
 ];

@@ -1,14 +1,20 @@
 import { describe, it } from 'vitest';
 import { byTier, firstSeed } from '../support/tier.ts';
-import { campaigns, type CampaignName, type SampleSize } from './campaigns.ts';
-import { failureOf, faultFreeTrial, randomTrials, sampledFaultTrials, type Trial } from './trials.ts';
+import { simulationCampaigns, type CampaignName, type CampaignSampleSize } from './campaigns.ts';
+import {
+  runAndDescribeFailure,
+  faultFreeTrial,
+  randomTrials,
+  sampledFaultTrials,
+  type SimulationTrial,
+} from './trials.ts';
 
 /** Runs all trials. Throws an error that lists the failed ones with their replay commands. */
-export async function assertTrialsPass(trials: readonly Trial[]): Promise<void> {
+export async function assertTrialsPass(trials: readonly SimulationTrial[]): Promise<void> {
   if (trials.length === 0) throw new Error('the sample is empty');
   const failures: string[] = [];
   for (const trial of trials) {
-    const failure = await failureOf(trial);
+    const failure = await runAndDescribeFailure(trial);
     if (failure !== undefined) failures.push(failure);
   }
   if (failures.length > 0) throw new Error(failures.join('\n'));
@@ -16,8 +22,8 @@ export async function assertTrialsPass(trials: readonly Trial[]): Promise<void> 
 
 /** Declares the tests of a campaign, at the size of the current tier. */
 export function describeCampaign(name: CampaignName): void {
-  const { workloads } = campaigns[name];
-  const size = byTier<SampleSize>(campaigns[name]);
+  const { workloads } = simulationCampaigns[name];
+  const size = byTier<CampaignSampleSize>(simulationCampaigns[name]);
 
   describe(`${name} › passes without faults`, () => {
     for (const workload of workloads) it(workload.name, () => assertTrialsPass([faultFreeTrial(name, workload)]));

@@ -1,116 +1,119 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import type { Behaviour } from '../../src/sandbox/nodes/behaviour.ts';
-import { cloudCasts, everyKind, risen } from './clouds.ts';
-import { revertedJob } from './may-differ.ts';
-import type { Propagation, Stage, Workload } from './workload.ts';
-import { giving, isAtWork, type Cast } from './workloads.ts';
+import type { PodBehavior } from '../../src/sandbox/nodes/behaviour.ts';
+import { cloudFixtures, componentKindNames, deployControlPlane } from './clouds.ts';
+import { revertedJobDiffIds } from './may-differ.ts';
+import type { DeletionPropagation, ScenarioContext, SimulationWorkload } from './workload.ts';
+import { prerequisiteSetupFor, isJobRunning, type KindFixture } from './workloads.ts';
 
 /** Changes of an image that are taken back, of the other kinds and of a block of a control plane; and a cloud left as it is. */
 
-interface Place {
+interface ImageTarget {
   /** The resource whose Jobs run. */
-  readonly of: string;
+  readonly resourceName: string;
   readonly kinds: readonly string[];
-  readonly before: (stage: Stage) => Promise<void>;
+  readonly setup: (ctx: ScenarioContext) => Promise<void>;
   /** Says that its image is this one, or the one it has by itself. */
-  readonly say: (stage: Stage, image: string | null) => Promise<void>;
+  readonly setImage: (ctx: ScenarioContext, image: string | null) => Promise<void>;
   readonly image: string;
-  readonly ready: string;
+  readonly readyResource: string;
 }
 
-const unpulled: Behaviour = { imageMissing: true };
-const long: Behaviour = { runMs: 60_000 };
+const imagePullFailure: PodBehavior = { imageMissing: true };
+const slowJob: PodBehavior = { runMs: 60_000 };
 
-function takenBack(name: string, place: Place, job: string, behaviour: Behaviour): Workload {
-  const id = `${place.of}-${job}`;
-  const isThere = (stage: Stage, old: KubeObject | undefined): boolean => {
-    const found = stage.find(Builtin.Job, id);
+function revertWorkload(name: string, target: ImageTarget, job: string, behavior: PodBehavior): SimulationWorkload {
+  const id = `${target.resourceName}-${job}`;
+  const hasNewJob = (ctx: ScenarioContext, old: KubeObject | undefined): boolean => {
+    const found = ctx.find(Builtin.Job, id);
     return found !== undefined && found.metadata.uid !== old?.metadata.uid;
   };
   return {
-    name: `${name} taken back while ${job} ${behaviour === long ? 'runs' : 'cannot be had'}`,
-    kinds: place.kinds,
+    name: `${name} taken back while ${job} ${behavior === slowJob ? 'runs' : 'cannot be had'}`,
+    kinds: target.kinds,
     // Whether the Jobs run again for the old image depends on how far they got with the new image.
-    mayDiffer: { always: [id, `${place.of}-db-sync`].flatMap(revertedJob) },
-    isRestless: true,
-    before: place.before,
-    story: async (stage) => {
-      const old = stage.find(Builtin.Job, id);
-      const end = stage.behave(job, behaviour);
-      await place.say(stage, place.image);
-      await stage.until(`Job/${id} is there again`, () => isThere(stage, old));
-      if (behaviour === long) await stage.until(`Job/${id} runs`, () => isAtWork(stage, id));
-      else await stage.pass(20_000);
-      await place.say(stage, null);
-      await stage.pass(90_000);
-      end();
-      await stage.pass(90_000);
-      await stage.ready(place.ready);
+    mayDiffer: { always: [id, `${target.resourceName}-db-sync`].flatMap(revertedJobDiffIds) },
+    ignoreGenerations: true,
+    setup: target.setup,
+    run: async (ctx) => {
+      const old = ctx.find(Builtin.Job, id);
+      const restorePods = ctx.setPodBehavior(job, behavior);
+      await target.setImage(ctx, target.image);
+      await ctx.waitFor(`Job/${id} is there again`, () => hasNewJob(ctx, old));
+      if (behavior === slowJob) await ctx.waitFor(`Job/${id} runs`, () => isJobRunning(ctx, id));
+      else await ctx.advanceTime(20_000);
+      await target.setImage(ctx, null);
+      await ctx.advanceTime(90_000);
+      restorePods();
+      await ctx.advanceTime(90_000);
+      await ctx.waitForReady(target.readyResource);
     },
   };
 }
 
-function placeOf(cast: Cast, image: string): Place {
-  const { kind, name, kinds, spec = {} } = cast;
+function imageTargetOf(fixture: KindFixture, image: string): ImageTarget {
+  const { kind, name, kinds, spec = {} } = fixture;
   return {
-    of: name,
+    resourceName: name,
     kinds,
-    before: async (stage) => {
-      await giving(cast)?.(stage);
-      await stage.apply(kind, name, spec);
-      await stage.ready(`${kind}/${name}`);
+    setup: async (ctx) => {
+      await prerequisiteSetupFor(fixture)?.(ctx);
+      await ctx.apply(kind, name, spec);
+      await ctx.waitForReady(`${kind}/${name}`);
     },
-    say: (stage, wanted) => stage.patch(kind, name, { spec: { image: wanted } }),
+    setImage: (ctx, desiredImage) => ctx.patch(kind, name, { spec: { image: desiredImage } }),
     image,
-    ready: `${kind}/${name}`,
+    readyResource: `${kind}/${name}`,
   };
 }
 
-const castOf = (kind: string): Cast => cloudCasts.find((cast) => cast.kind === kind)!;
-const glance = placeOf(castOf('Glance'), 'quay.io/openstack.kolla/glance-api:2026.1-newer');
-const nova = placeOf(castOf('Nova'), 'quay.io/openstack.kolla/nova-api:2026.1-newer');
+const fixtureOf = (kind: string): KindFixture => cloudFixtures.find((fixture) => fixture.kind === kind)!;
+const glance = imageTargetOf(fixtureOf('Glance'), 'quay.io/openstack.kolla/glance-api:2026.1-newer');
+const nova = imageTargetOf(fixtureOf('Nova'), 'quay.io/openstack.kolla/nova-api:2026.1-newer');
 
 const controlPlane = 'OpenStackControlPlane';
-const block: Place = {
-  of: 'cloud-keystone',
-  kinds: [...everyKind, controlPlane],
-  before: risen,
-  say: (stage, image) => stage.patch(controlPlane, 'cloud', { spec: { keystone: { image } } }),
+const controlPlaneKeystone: ImageTarget = {
+  resourceName: 'cloud-keystone',
+  kinds: [...componentKindNames, controlPlane],
+  setup: deployControlPlane,
+  setImage: (ctx, image) => ctx.patch(controlPlane, 'cloud', { spec: { keystone: { image } } }),
   image: 'quay.io/openstack.kolla/keystone:2026.1-newer',
-  ready: `${controlPlane}/cloud`,
+  readyResource: `${controlPlane}/cloud`,
 };
 
 /** The whole cloud stays as it is, and the next control plane of the name has it. */
-function left(deletionPolicy: 'Retain' | 'Delete', propagation: Propagation = 'Orphan'): Workload {
-  const uids = (stage: Stage): string =>
+function orphanDeletionWorkload(
+  deletionPolicy: 'Retain' | 'Delete',
+  propagation: DeletionPropagation = 'Orphan',
+): SimulationWorkload {
+  const uids = (ctx: ScenarioContext): string =>
     [Builtin.Pod, Builtin.Secret, Builtin.PersistentVolumeClaim]
-      .flatMap((type) => stage.list(type))
+      .flatMap((type) => ctx.list(type))
       .map(({ metadata }) => metadata.uid)
       .sort()
       .join();
   return {
     name: `control plane deletion, ${propagation}, ${deletionPolicy}, and back`,
-    kinds: block.kinds,
-    before: (stage) => risen(stage, { deletionPolicy }),
-    story: async (stage) => {
-      const before = uids(stage);
-      await stage.remove(stage.typeOf(controlPlane), 'cloud', propagation);
-      await stage.gone(block.ready);
-      await stage.pass(30_000);
-      stage.check('nothing of the cloud was touched by the deletion', uids(stage) === before);
-      await risen(stage, { deletionPolicy });
-      stage.check('all of the cloud was taken back', uids(stage) === before);
+    kinds: controlPlaneKeystone.kinds,
+    setup: (ctx) => deployControlPlane(ctx, { deletionPolicy }),
+    run: async (ctx) => {
+      const before = uids(ctx);
+      await ctx.remove(ctx.typeOf(controlPlane), 'cloud', propagation);
+      await ctx.waitForDeletion(controlPlaneKeystone.readyResource);
+      await ctx.advanceTime(30_000);
+      ctx.check('nothing of the cloud was touched by the deletion', uids(ctx) === before);
+      await deployControlPlane(ctx, { deletionPolicy });
+      ctx.check('all of the cloud was taken back', uids(ctx) === before);
     },
   };
 }
 
-export const takenBackInClouds: readonly Workload[] = [
-  ...[unpulled, long].flatMap((behaviour) => [
-    takenBack('glance image', glance, 'db-sync', behaviour),
-    takenBack('nova image', nova, 'db-sync', behaviour),
-    takenBack('control plane image', block, 'db-sync', behaviour),
+export const cloudRevertWorkloads: readonly SimulationWorkload[] = [
+  ...[imagePullFailure, slowJob].flatMap((behavior) => [
+    revertWorkload('glance image', glance, 'db-sync', behavior),
+    revertWorkload('nova image', nova, 'db-sync', behavior),
+    revertWorkload('control plane image', controlPlaneKeystone, 'db-sync', behavior),
   ]),
-  takenBack('nova image', nova, 'online-migrations', long),
-  left('Retain'),
-  left('Delete'),
+  revertWorkload('nova image', nova, 'online-migrations', slowJob),
+  orphanDeletionWorkload('Retain'),
+  orphanDeletionWorkload('Delete'),
 ];

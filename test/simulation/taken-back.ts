@@ -1,80 +1,94 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import type { Behaviour } from '../../src/sandbox/nodes/behaviour.ts';
-import { revertedJob } from './may-differ.ts';
-import { at, hasCondition } from './truth.ts';
-import type { Meddling, Stage, Workload } from './workload.ts';
+import type { PodBehavior } from '../../src/sandbox/nodes/behaviour.ts';
+import { revertedJobDiffIds } from './may-differ.ts';
+import { getPath, isConditionTrue } from './truth.ts';
+import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
 
 /**
  * A change that is taken back: at each step that it goes through, and at any moment between. In the end database, Pods
  * and records are as if nobody had touched anything.
  */
 
-const newer = 'quay.io/openstack.kolla/keystone:2026.1-newer';
+const newerImage = 'quay.io/openstack.kolla/keystone:2026.1-newer';
 const kinds = ['MariaDB', 'Memcached', 'Keystone'];
 const resources = ['MariaDB/mariadb', 'Memcached/memcached', 'Keystone/keystone'];
-const credentials = 'credentials';
+const credentialsSecretName = 'credentials';
 
 /** What is changed, and back; `job` is what a change sets off before Pods are replaced. */
 interface Change {
   readonly name: string;
   readonly job: string | undefined;
-  readonly make: Meddling;
-  readonly takeBack: Meddling;
+  readonly apply: UserAction;
+  readonly revert: UserAction;
 }
 
-const spec =
-  (patch: object): Meddling =>
-  (stage) =>
-    stage.patch('Keystone', 'keystone', { spec: patch });
+const patchSpec =
+  (patch: object): UserAction =>
+  (ctx) =>
+    ctx.patch('Keystone', 'keystone', { spec: patch });
 
-const password =
-  (text: string): Meddling =>
-  async (stage) => {
+const setPassword =
+  (text: string): UserAction =>
+  async (ctx) => {
     const data = { password: Buffer.from(text).toString('base64') };
-    await stage.person.mergePatch(Builtin.Secret, { namespace: 'cloud', name: credentials }, { data });
+    await ctx.userClient.mergePatch(Builtin.Secret, { namespace: 'cloud', name: credentialsSecretName }, { data });
   };
 
-const before = 'the-password-before';
-const after = 'the-password-after';
+const oldPassword = 'the-password-before';
+const newPassword = 'the-password-after';
 
-const image: Change = { name: 'image', job: 'db-sync', make: spec({ image: newer }), takeBack: spec({ image: null }) };
-const secret: Change = { name: 'password', job: 'db-create', make: password(after), takeBack: password(before) };
+const imageChange: Change = {
+  name: 'image',
+  job: 'db-sync',
+  apply: patchSpec({ image: newerImage }),
+  revert: patchSpec({ image: null }),
+};
+const passwordChange: Change = {
+  name: 'password',
+  job: 'db-create',
+  apply: setPassword(newPassword),
+  revert: setPassword(oldPassword),
+};
 const debug = [{ file: 'keystone.conf', section: 'DEFAULT', key: 'debug', value: 'true' }];
-const configuration: Change = {
+const configChange: Change = {
   name: 'configuration',
   job: undefined,
-  make: spec({ extraConfig: debug }),
-  takeBack: spec({ extraConfig: [] }),
+  apply: patchSpec({ extraConfig: debug }),
+  revert: patchSpec({ extraConfig: [] }),
 };
-const replicas: Change = {
+const replicasChange: Change = {
   name: 'replicas',
   job: undefined,
-  make: spec({ replicas: 3 }),
-  takeBack: spec({ replicas: 2 }),
+  apply: patchSpec({ replicas: 3 }),
+  revert: patchSpec({ replicas: 2 }),
 };
 
 /** Up, with a password that a person looks after. */
-async function given(stage: Stage): Promise<void> {
-  const metadata = { name: credentials, namespace: 'cloud' };
-  const data = { password: Buffer.from(before).toString('base64') };
-  await stage.person.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', data });
-  await stage.apply('MariaDB', 'mariadb');
-  await stage.apply('Memcached', 'memcached');
-  await stage.apply('Keystone', 'keystone', { database: { secretName: credentials }, replicas: 2, extraConfig: [] });
-  await stage.ready(...resources);
+async function bringUp(ctx: ScenarioContext): Promise<void> {
+  const metadata = { name: credentialsSecretName, namespace: 'cloud' };
+  const data = { password: Buffer.from(oldPassword).toString('base64') };
+  await ctx.userClient.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', data });
+  await ctx.apply('MariaDB', 'mariadb');
+  await ctx.apply('Memcached', 'memcached');
+  await ctx.apply('Keystone', 'keystone', {
+    database: { secretName: credentialsSecretName },
+    replicas: 2,
+    extraConfig: [],
+  });
+  await ctx.waitForReady(...resources);
 }
 
 /** How far a change has come, and how its Job has to behave for that to be seen. */
-interface Moment {
+interface RevertPoint {
   readonly name: string;
-  readonly behaviour?: Behaviour;
-  readonly isNow: (sight: Sight) => boolean;
+  readonly behavior?: PodBehavior;
+  readonly isReached: (progress: ChangeProgress) => boolean;
 }
 
 /** A change as it goes on. */
-interface Sight {
+interface ChangeProgress {
   /** There was one before the change, and it is gone. */
-  readonly isOldGone: boolean;
+  readonly isOldJobDeleted: boolean;
   /** Of the change, not the one before. */
   readonly job: KubeObject | undefined;
   readonly pod: KubeObject | undefined;
@@ -83,134 +97,148 @@ interface Sight {
   readonly isRolling: boolean;
 }
 
-const phaseOf = ({ pod }: Sight): unknown => at(pod, 'status', 'phase');
-const updated = ({ deployment }: Sight): number => Number(at(deployment, 'status', 'updatedReplicas') ?? 0);
+const phaseOf = ({ pod }: ChangeProgress): unknown => getPath(pod, 'status', 'phase');
+const updatedReplicasOf = ({ deployment }: ChangeProgress): number =>
+  Number(getPath(deployment, 'status', 'updatedReplicas') ?? 0);
 
-const ofJob: readonly Moment[] = [
-  { name: 'before its Job is there', isNow: ({ isOldGone }) => isOldGone },
+const jobRevertPoints: readonly RevertPoint[] = [
+  { name: 'before its Job is there', isReached: ({ isOldJobDeleted }) => isOldJobDeleted },
   {
     name: 'while its image cannot be had',
-    behaviour: { imageMissing: true },
-    isNow: (sight) => phaseOf(sight) === 'Pending' && at(sight.pod, 'status', 'containerStatuses') !== undefined,
+    behavior: { imageMissing: true },
+    isReached: (progress) =>
+      phaseOf(progress) === 'Pending' && getPath(progress.pod, 'status', 'containerStatuses') !== undefined,
   },
   {
     name: 'while its Job runs',
-    behaviour: { runMs: 60_000 },
-    isNow: (sight) => phaseOf(sight) === 'Running',
+    behavior: { runMs: 60_000 },
+    isReached: (progress) => phaseOf(progress) === 'Running',
   },
-  { name: 'as its Pod has ended', isNow: (sight) => phaseOf(sight) === 'Succeeded' },
-  { name: 'as its Job is complete', isNow: ({ job }) => hasCondition(job, 'Complete') },
+  { name: 'as its Pod has ended', isReached: (progress) => phaseOf(progress) === 'Succeeded' },
+  { name: 'as its Job is complete', isReached: ({ job }) => isConditionTrue(job, 'Complete') },
 ];
 
-const ofPods: readonly Moment[] = [
-  { name: 'as Pods begin to be replaced', isNow: ({ isRolling }) => isRolling },
-  { name: 'half way', isNow: (sight) => sight.isRolling && updated(sight) >= 1 },
+const rolloutRevertPoints: readonly RevertPoint[] = [
+  { name: 'as Pods begin to be replaced', isReached: ({ isRolling }) => isRolling },
+  { name: 'half way', isReached: (progress) => progress.isRolling && updatedReplicasOf(progress) >= 1 },
 ];
 
-const [, unpulled, running] = ofJob as readonly [Moment, Moment, Moment];
+const [, duringImagePull, duringJobRun] = jobRevertPoints as readonly [RevertPoint, RevertPoint, RevertPoint];
 
 /** What goes wrong besides, as it is taken back. */
-interface Mishap {
+interface Disruption {
   readonly name: string;
-  readonly around: (stage: Stage, change: Change, takeBack: () => Promise<void>) => Promise<void>;
+  readonly around: (ctx: ScenarioContext, change: Change, revert: () => Promise<void>) => Promise<void>;
 }
 
-const none: Mishap = { name: '', around: (_, __, takeBack) => takeBack() };
+const noDisruption: Disruption = { name: '', around: (_, __, revert) => revert() };
 
-const mishaps: readonly Mishap[] = [
+const disruptions: readonly Disruption[] = [
   {
     name: ', the operator dead',
-    around: async (stage, _, takeBack) => {
-      stage.operator.halt();
-      await stage.pass(5_000);
-      await takeBack();
-      await stage.pass(5_000);
-      stage.operator.resume();
+    around: async (ctx, _, revert) => {
+      ctx.operator.stop();
+      await ctx.advanceTime(5_000);
+      await revert();
+      await ctx.advanceTime(5_000);
+      ctx.operator.start();
     },
   },
   {
     name: ', the Job deleted by hand',
-    around: async (stage, { job }, takeBack) => {
-      await takeBack();
-      await stage.remove(Builtin.Job, `keystone-${job}`);
+    around: async (ctx, { job }, revert) => {
+      await revert();
+      await ctx.remove(Builtin.Job, `keystone-${job}`);
     },
   },
   {
     name: ', the status lost',
-    around: async (stage, _, takeBack) => {
-      stage.operator.halt();
-      const type = stage.typeOf('Keystone');
-      const found = stage.find(type, 'keystone');
-      if (found !== undefined) await stage.person.replace(type, { ...found, status: {} }, { subresource: 'status' });
-      await takeBack();
-      stage.operator.resume();
+    around: async (ctx, _, revert) => {
+      ctx.operator.stop();
+      const type = ctx.typeOf('Keystone');
+      const found = ctx.find(type, 'keystone');
+      if (found !== undefined) await ctx.userClient.replace(type, { ...found, status: {} }, { subresource: 'status' });
+      await revert();
+      ctx.operator.start();
     },
   },
 ];
 
-function takenBack(change: Change, moment: Moment, mishap = none): Workload {
+function revertWorkload(change: Change, point: RevertPoint, disruption = noDisruption): SimulationWorkload {
   return {
-    name: `keystone ${change.name} taken back ${moment.name}${mishap.name}`,
+    name: `keystone ${change.name} taken back ${point.name}${disruption.name}`,
     kinds,
     // Whether it runs once more for the old is up to how far it had come when that was seen.
-    mayDiffer: { always: change.job === undefined ? [] : revertedJob(`keystone-${change.job}`) },
-    isRestless: true,
-    before: given,
-    story: async (stage) => {
-      const old = sightOf(stage, change, undefined);
-      const end = moment.behaviour === undefined ? () => {} : stage.behave(change.job ?? '', moment.behaviour);
-      await change.make(stage);
-      await stage.until(`it is the moment ${moment.name}`, () => moment.isNow(sightOf(stage, change, old)));
-      await mishap.around(stage, change, () => change.takeBack(stage));
-      await settled(stage);
-      end();
-      await settled(stage);
+    mayDiffer: { always: change.job === undefined ? [] : revertedJobDiffIds(`keystone-${change.job}`) },
+    ignoreGenerations: true,
+    setup: bringUp,
+    run: async (ctx) => {
+      const old = observeProgress(ctx, change, undefined);
+      const restorePods =
+        point.behavior === undefined ? () => {} : ctx.setPodBehavior(change.job ?? '', point.behavior);
+      await change.apply(ctx);
+      await ctx.waitFor(`it is the moment ${point.name}`, () => point.isReached(observeProgress(ctx, change, old)));
+      await disruption.around(ctx, change, () => change.revert(ctx));
+      await waitForConvergence(ctx);
+      restorePods();
+      await waitForConvergence(ctx);
     },
   };
 }
 
 /** A Secret that changes is no new generation: Ready may be an old word. */
-async function settled(stage: Stage): Promise<void> {
-  await stage.pass(90_000);
+async function waitForConvergence(ctx: ScenarioContext): Promise<void> {
+  await ctx.advanceTime(90_000);
 }
 
-function sightOf(stage: Stage, { job: id }: Change, before: Sight | undefined): Sight {
-  const found = stage.find(Builtin.Job, `keystone-${id}`);
-  const deployment = stage.find(Builtin.Deployment, 'keystone-api');
-  const old = before?.job?.metadata.uid;
+function observeProgress(
+  ctx: ScenarioContext,
+  { job: id }: Change,
+  initial: ChangeProgress | undefined,
+): ChangeProgress {
+  const found = ctx.find(Builtin.Job, `keystone-${id}`);
+  const deployment = ctx.find(Builtin.Deployment, 'keystone-api');
+  const old = initial?.job?.metadata.uid;
   const job = found?.metadata.uid === old ? undefined : found;
-  const isIts = ({ metadata: { ownerReferences = [] } }: KubeObject): boolean =>
+  const belongsToJob = ({ metadata: { ownerReferences = [] } }: KubeObject): boolean =>
     ownerReferences[0]?.uid === job?.metadata.uid;
   return {
-    isOldGone: old !== undefined && found?.metadata.uid !== old,
+    isOldJobDeleted: old !== undefined && found?.metadata.uid !== old,
     job,
-    pod: job && stage.list(Builtin.Pod).find(isIts),
+    pod: job && ctx.list(Builtin.Pod).find(belongsToJob),
     deployment,
-    isRolling: before !== undefined && deployment?.metadata.generation !== before.deployment?.metadata.generation,
+    isRolling: initial !== undefined && deployment?.metadata.generation !== initial.deployment?.metadata.generation,
   };
 }
 
 /** Whatever was begun, taken back or not: it ends as it should be. */
-const atAnyMoment: Workload = {
+const randomRevertWorkload: SimulationWorkload = {
   name: 'keystone changes taken back at any moment',
   kinds,
   // Each change of the image or the password that the operator observes runs a Job.
-  mayDiffer: { inRandomRuns: ['keystone-db-sync', 'keystone-db-create'].flatMap(revertedJob) },
-  isRestless: true,
-  meddling: [image, secret, configuration, replicas].flatMap(({ make, takeBack }) => [make, takeBack]),
-  before: given,
-  story: async (stage) => {
-    await stage.pass(120_000);
-    for (const { takeBack } of [image, secret, configuration, replicas]) await takeBack(stage);
-    await stage.ready('Keystone/keystone');
-    await stage.pass(120_000);
+  mayDiffer: { inRandomRuns: ['keystone-db-sync', 'keystone-db-create'].flatMap(revertedJobDiffIds) },
+  ignoreGenerations: true,
+  userActions: [imageChange, passwordChange, configChange, replicasChange].flatMap(({ apply, revert }) => [
+    apply,
+    revert,
+  ]),
+  setup: bringUp,
+  run: async (ctx) => {
+    await ctx.advanceTime(120_000);
+    for (const { revert } of [imageChange, passwordChange, configChange, replicasChange]) await revert(ctx);
+    await ctx.waitForReady('Keystone/keystone');
+    await ctx.advanceTime(120_000);
   },
 };
 
-export const takenBackWorkloads: readonly Workload[] = [
-  ...[image, secret].flatMap((change) => [...ofJob, ...ofPods].map((moment) => takenBack(change, moment))),
-  ...[configuration, replicas].map((change) => takenBack(change, ofPods[0]!)),
-  ...[unpulled, running].flatMap((moment) => mishaps.map((mishap) => takenBack(image, moment, mishap))),
-  takenBack(secret, running, mishaps[0]),
-  atAnyMoment,
+export const revertedChangeWorkloads: readonly SimulationWorkload[] = [
+  ...[imageChange, passwordChange].flatMap((change) =>
+    [...jobRevertPoints, ...rolloutRevertPoints].map((point) => revertWorkload(change, point)),
+  ),
+  ...[configChange, replicasChange].map((change) => revertWorkload(change, rolloutRevertPoints[0]!)),
+  ...[duringImagePull, duringJobRun].flatMap((point) =>
+    disruptions.map((disruption) => revertWorkload(imageChange, point, disruption)),
+  ),
+  revertWorkload(passwordChange, duringJobRun, disruptions[0]),
+  randomRevertWorkload,
 ];

@@ -1,38 +1,38 @@
 import { inspect } from 'node:util';
-import { seeded } from '../../src/sandbox/test-world.ts';
-import { campaigns, type CampaignName, type SampleSize } from './campaigns.ts';
-import { strikesOn, weatherOf, type Strike } from './exhaustive.ts';
-import type { Defect } from './fleet.ts';
-import type { Bug } from './injected-bugs/bug.ts';
-import { differences } from './oracle.ts';
-import { runSchedule, scheduleOf } from './random.ts';
-import { simulate, type Report } from './simulation.ts';
-import type { Workload } from './workload.ts';
+import { seededRandom } from '../../src/sandbox/test-world.ts';
+import { simulationCampaigns, type CampaignName, type CampaignSampleSize } from './campaigns.ts';
+import { enumerateSingleFaults, singleFaultProfile, type SingleFault } from './exhaustive.ts';
+import type { BugInjection } from './fleet.ts';
+import type { InjectedBug } from './injected-bugs/bug.ts';
+import { findRunDifferences } from './oracle.ts';
+import { runFaultSchedule, generateFaultSchedule } from './random.ts';
+import { runSimulation, type SimulationReport } from './simulation.ts';
+import type { SimulationWorkload } from './workload.ts';
 
 /** One reproducible run of the simulation. */
-export interface Trial {
+export interface SimulationTrial {
   readonly title: string;
-  readonly workload: Workload;
+  readonly workload: SimulationWorkload;
   /** The shell command that repeats this run. */
   readonly replay: string;
   /** Resolves to the violated invariants and the unexpected differences from the fault-free run. Empty means passed. */
-  run(defect?: Defect): Promise<readonly string[]>;
+  run(injection?: BugInjection): Promise<readonly string[]>;
 }
 
 /** Runs with at most one fault share a seed, so that they are identical up to the fault. */
 const fixedSeed = 1;
 
-export function faultFreeTrial(campaign: CampaignName, workload: Workload): Trial {
+export function faultFreeTrial(campaign: CampaignName, workload: SimulationWorkload): SimulationTrial {
   return {
     title: workload.name,
     workload,
     replay: commandLine('fault-free', campaign, '--workload', workload.name),
-    run: async (defect) => {
+    run: async (injection) => {
       const report =
-        defect === undefined
+        injection === undefined
           ? baselineOf(workload)
-          : simulate(workload, { seed: fixedSeed, weather: undefined, defect });
-      return (await report).breaches;
+          : runSimulation(workload, { seed: fixedSeed, faultProfile: undefined, injection });
+      return (await report).violations;
     },
   };
 }
@@ -41,19 +41,19 @@ export function faultFreeTrial(campaign: CampaignName, workload: Workload): Tria
 export function randomTrials(
   campaign: CampaignName,
   { seed: firstSeed, runs }: { readonly seed: number; readonly runs: number },
-  workloads: readonly Workload[] = campaigns[campaign].workloads,
-): Trial[] {
+  workloads: readonly SimulationWorkload[] = simulationCampaigns[campaign].workloads,
+): SimulationTrial[] {
   return Array.from({ length: runs }, (_, index) => {
     const seed = firstSeed + index;
-    const { workload } = scheduleOf(seed, workloads);
+    const { workload } = generateFaultSchedule(seed, workloads);
     return {
       title: `seed ${seed}, ${workload.name}`,
       workload,
       // The selection consumes one random number for any list, so naming the workload does not change the run.
       replay: commandLine('random', campaign, '--workload', workload.name, '--seed', seed, '--runs', 1),
-      run: async (defect) => {
+      run: async (injection) => {
         // A schedule holds the state of its random source, so every run needs a new one.
-        const report = await runSchedule(scheduleOf(seed, workloads), defect);
+        const report = await runFaultSchedule(generateFaultSchedule(seed, workloads), injection);
         return violationsOf(workload, report, workload.mayDiffer?.inRandomRuns);
       },
     };
@@ -61,26 +61,31 @@ export function randomTrials(
 }
 
 /** Returns every single fault of a workload. With `pair`, returns every pause of the leader instead. */
-export async function allStrikes(workload: Workload, pair: boolean): Promise<Strike[]> {
-  return strikesOn(workload, await baselineOf(workload, pair), pair);
+export async function listSingleFaults(workload: SimulationWorkload, hasStandby: boolean): Promise<SingleFault[]> {
+  return enumerateSingleFaults(workload, await baselineOf(workload, hasStandby), hasStandby);
 }
 
 /** Returns one in `stride` of the strikes, rounded up. The seed determines the offset. */
-export function sampleStrikes(strikes: readonly Strike[], stride: number, seed: number): Strike[] {
-  const offset = Math.floor(seeded(seed + strikes.length).fraction() * strikes.length);
-  return strikes.filter((_, index) => ((index + offset) % strikes.length) % stride === 0);
+export function sampleSingleFaults(singleFaults: readonly SingleFault[], stride: number, seed: number): SingleFault[] {
+  const offset = Math.floor(seededRandom(seed + singleFaults.length).fraction() * singleFaults.length);
+  return singleFaults.filter((_, index) => ((index + offset) % singleFaults.length) % stride === 0);
 }
 
-export function singleFaultTrial(campaign: CampaignName, strike: Strike): Trial {
-  const { workload, pair, place, number, fault } = strike;
-  const selection = ['--workload', workload.name, '--fault', fault, '--at', `${place} ${number}`];
+export function singleFaultTrial(campaign: CampaignName, singleFault: SingleFault): SimulationTrial {
+  const { workload, hasStandby, target, number, fault } = singleFault;
+  const selection = ['--workload', workload.name, '--fault', fault, '--at', `${target} ${number}`];
   return {
-    title: `${workload.name}, ${fault} at ${place} ${number}`,
+    title: `${workload.name}, ${fault} at ${target} ${number}`,
     workload,
-    replay: commandLine('exhaustive', campaign, ...selection, ...(pair ? ['--pair'] : [])),
-    run: async (defect = {}) => {
-      const options = { seed: fixedSeed, weather: weatherOf(strike), size: pair ? 2 : 1, defect };
-      return violationsOf(workload, await simulate(workload, options));
+    replay: commandLine('exhaustive', campaign, ...selection, ...(hasStandby ? ['--pair'] : [])),
+    run: async (injection = {}) => {
+      const options = {
+        seed: fixedSeed,
+        faultProfile: singleFaultProfile(singleFault),
+        size: hasStandby ? 2 : 1,
+        injection,
+      };
+      return violationsOf(workload, await runSimulation(workload, options));
     },
   };
 }
@@ -88,35 +93,44 @@ export function singleFaultTrial(campaign: CampaignName, strike: Strike): Trial 
 /** Returns the single faults and leader pauses of a workload that a tier runs. */
 export async function sampledFaultTrials(
   campaign: CampaignName,
-  workload: Workload,
-  { faultStride, pauseStride }: SampleSize,
+  workload: SimulationWorkload,
+  { faultStride, pauseStride }: CampaignSampleSize,
   seed: number,
-): Promise<Trial[]> {
-  const sample = async (stride: number | undefined, pair: boolean): Promise<Strike[]> =>
-    stride === undefined ? [] : sampleStrikes(await allStrikes(workload, pair), stride, seed);
-  const strikes = [...(await sample(faultStride, false)), ...(await sample(pauseStride, true))];
-  return strikes.map((strike) => singleFaultTrial(campaign, strike));
+): Promise<SimulationTrial[]> {
+  const sample = async (stride: number | undefined, hasStandby: boolean): Promise<SingleFault[]> =>
+    stride === undefined ? [] : sampleSingleFaults(await listSingleFaults(workload, hasStandby), stride, seed);
+  const singleFaults = [...(await sample(faultStride, false)), ...(await sample(pauseStride, true))];
+  return singleFaults.map((singleFault) => singleFaultTrial(campaign, singleFault));
 }
 
 /** Runs a trial. Resolves to its violations and its replay command as text, or to undefined if it passes. */
-export async function failureOf(trial: Trial, bug?: Bug): Promise<string | undefined> {
-  const violations = await trial.run(bug?.defect).catch((error: unknown) => [inspect(error)]);
+export async function runAndDescribeFailure(trial: SimulationTrial, bug?: InjectedBug): Promise<string | undefined> {
+  const violations = await trial.run(bug?.injection).catch((error: unknown) => [inspect(error)]);
   if (violations.length === 0) return undefined;
   const replay = bug === undefined ? trial.replay : `${trial.replay} --bug ${quote(bug.name)}`;
   return [`${trial.title}:`, ...violations, `Replay: ${replay}`].join('\n  ');
 }
 
-const baselines = { single: new Map<Workload, Promise<Report>>(), pair: new Map<Workload, Promise<Report>>() };
+const baselines = {
+  single: new Map<SimulationWorkload, Promise<SimulationReport>>(),
+  withStandby: new Map<SimulationWorkload, Promise<SimulationReport>>(),
+};
 
 /** Returns the cached fault-free run of a workload, with one process or with two. */
-function baselineOf(workload: Workload, pair = false): Promise<Report> {
-  const cache = pair ? baselines.pair : baselines.single;
-  const report = cache.get(workload) ?? simulate(workload, { seed: fixedSeed, weather: undefined, size: pair ? 2 : 1 });
+function baselineOf(workload: SimulationWorkload, hasStandby = false): Promise<SimulationReport> {
+  const cache = hasStandby ? baselines.withStandby : baselines.single;
+  const report =
+    cache.get(workload) ??
+    runSimulation(workload, { seed: fixedSeed, faultProfile: undefined, size: hasStandby ? 2 : 1 });
   cache.set(workload, report);
   return report;
 }
 
-async function violationsOf(workload: Workload, report: Report, extra: readonly string[] = []): Promise<string[]> {
+async function violationsOf(
+  workload: SimulationWorkload,
+  report: SimulationReport,
+  extra: readonly string[] = [],
+): Promise<string[]> {
   const { always = [], afterLateWrite = [] } = workload.mayDiffer ?? {};
   const hasLateWrite = report.faults.some((fault) => /^(late|very late|pause)/.test(fault));
   const allowed = [...always, ...extra, ...(hasLateWrite ? afterLateWrite : [])];
@@ -125,14 +139,16 @@ async function violationsOf(workload: Workload, report: Report, extra: readonly 
     // A late create can arrive after the deletion has finished, when the name of the db-drop Job is free again. The
     // garbage collector deletes that Job, and dropping a database twice is harmless.
     (hasLateWrite && /^(created|deleted) .*-db-drop$/.test(id));
-  const unexpected = differences(await baselineOf(workload), report).filter(({ id }) => !isAllowed(id));
+  const unexpected = findRunDifferences(await baselineOf(workload), report).filter(({ id }) => !isAllowed(id));
   return [
-    ...report.breaches,
-    ...unexpected.map(({ id, expected, actual }) => `${id}: ${show(actual)}, but ${show(expected)} without faults`),
+    ...report.violations,
+    ...unexpected.map(
+      ({ id, expected, actual }) => `${id}: ${formatValue(actual)}, but ${formatValue(expected)} without faults`,
+    ),
   ];
 }
 
-function show(value: unknown): string {
+function formatValue(value: unknown): string {
   return inspect(value, { breakLength: Number.POSITIVE_INFINITY, maxStringLength: 2000 });
 }
 

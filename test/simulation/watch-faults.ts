@@ -1,47 +1,48 @@
 import type { KubeClient, WatchEvent, WatchOptions } from '../../src/kube/client.ts';
 import { ApiError } from '../../src/kube/errors.ts';
-import { resourceName, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
+import { qualifiedResourceName, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { sleep } from '../../src/kube/ports.ts';
-import { refusalOf } from './faults.ts';
-import type { Network } from './network.ts';
-import type { Process } from './process.ts';
+import { apiErrorForFault } from './faults.ts';
+import type { SimulatedNetwork } from './network.ts';
+import type { SimulatedProcess } from './process.ts';
 
-interface Through {
-  readonly process: Process;
-  readonly network: Network;
+interface WatchConnection {
+  readonly process: SimulatedProcess;
+  readonly network: SimulatedNetwork;
   readonly server: KubeClient;
   /** Stream → the oldest version that the server still remembers for it. */
-  readonly resume: Map<string, number>;
+  readonly oldestVersions: Map<string, number>;
 }
 
 /**
  * A watch as it arrives at a process. What an API server promises is kept: events in order, none left out between two of
  * one stream, none twice but after a list that had them. What goes wrong is the connection, and the server's memory.
  */
-export async function* watchThrough<T extends KubeObject>(
-  { process, network, server, resume }: Through,
+export async function* watchWithFaults<T extends KubeObject>(
+  { process, network, server, oldestVersions }: WatchConnection,
   type: ResourceType,
   { signal, ...options }: WatchOptions,
 ): AsyncGenerator<WatchEvent<T>> {
-  const what = resourceName(type);
-  const stream = `${network.epoch} ${what}?${options.labelSelector ?? ''}&${options.fieldSelector ?? ''}`;
-  if (process.isDead) await never();
+  const resource = qualifiedResourceName(type);
+  const stream = `${network.epoch} ${resource}?${options.labelSelector ?? ''}&${options.fieldSelector ?? ''}`;
+  if (process.isDead) await hangForever();
   const { request, fault } = network.send({ process, verb: 'watch', type, namespace: '', name: '', body: undefined });
-  await process.answer(sleep(process.clock, network.weather?.latencyMs() ?? 1, signal));
+  await process.receive(sleep(process.clock, network.faultProfile?.latencyMs() ?? 1, signal));
   if (fault === 'crash before') {
     process.kill();
-    await never();
+    await hangForever();
   }
-  if (fault !== undefined && isRefusal(fault)) throw refusalOf(fault, `watch ${what} (${request.number})`);
-  if (Number(options.resourceVersion) < (resume.get(stream) ?? 0)) throw refusalOf('expired', `watch ${what}`);
-  const given = new AbortController();
-  const stop = (): void => given.abort();
+  if (fault !== undefined && isRejection(fault)) throw apiErrorForFault(fault, `watch ${resource} (${request.number})`);
+  if (Number(options.resourceVersion) < (oldestVersions.get(stream) ?? 0))
+    throw apiErrorForFault('expired', `watch ${resource}`);
+  const abortController = new AbortController();
+  const stop = (): void => abortController.abort();
   if (signal?.aborted === true) stop();
   else signal?.addEventListener('abort', stop, { once: true });
-  const events = server.watch<T>(type, { ...options, signal: given.signal })[Symbol.asyncIterator]();
+  const events = server.watch<T>(type, { ...options, signal: abortController.signal })[Symbol.asyncIterator]();
   try {
     for (;;) {
-      const next = await process.answer(events.next());
+      const next = await process.receive(events.next());
       if (next.done === true) return;
       const event = next.value;
       if (event.type === 'BOOKMARK') {
@@ -51,9 +52,9 @@ export async function* watchThrough<T extends KubeObject>(
       const { name, resourceVersion } = event.object.metadata;
       switch (network.deliver(process.identity, `${event.type} ${type.kind}/${name}`)) {
         case 'cut':
-          throw new ApiError('Network', `watch ${what}: the connection was reset`);
+          throw new ApiError('Network', `watch ${resource}: the connection was reset`);
         case 'lost':
-          resume.set(stream, Number(resourceVersion));
+          oldestVersions.set(stream, Number(resourceVersion));
           return;
         case 'delayed':
           await sleep(process.clock, 3_000, signal);
@@ -66,7 +67,7 @@ export async function* watchThrough<T extends KubeObject>(
           return;
         case 'crash':
           process.kill();
-          await never();
+          await hangForever();
           break;
         case undefined:
       }
@@ -78,13 +79,13 @@ export async function* watchThrough<T extends KubeObject>(
   }
 }
 
-function isRefusal(fault: string): fault is Parameters<typeof refusalOf>[0] {
+function isRejection(fault: string): fault is Parameters<typeof apiErrorForFault>[0] {
   return ['unsent', 'forbidden', 'invalid', 'throttled', 'broken', 'unavailable', 'expired', 'conflict'].includes(
     fault,
   );
 }
 
 /** A dead process waits for ever. */
-function never(): Promise<never> {
+function hangForever(): Promise<never> {
   return new Promise(() => {});
 }

@@ -1,29 +1,29 @@
 import { Builtin } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/engine/annotations.ts';
-import type { Status } from '../../src/machines/engine/status/stored.ts';
-import { fields, jobRuns } from './may-differ.ts';
-import { hasCondition } from './truth.ts';
-import type { Stage, Workload } from './workload.ts';
+import type { CustomResourceStatus } from '../../src/machines/engine/status/stored.ts';
+import { fieldDiffIds, jobRunDiffIds } from './may-differ.ts';
+import { isConditionTrue } from './truth.ts';
+import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 
-export const newer = 'quay.io/openstack.kolla/other:2026.1-newer';
+export const newerImage = 'quay.io/openstack.kolla/other:2026.1-newer';
 
-export interface Cast {
+export interface KindFixture {
   readonly kind: string;
   readonly kinds: readonly string[];
   /** There and Ready, undisturbed, before the story begins. */
-  readonly given?: readonly string[];
+  readonly prerequisites?: readonly string[];
   /** Names of all resources of the story, the one of interest last. */
   readonly resources: readonly string[];
   readonly name: string;
   /** What the one of interest has to say at least. */
   readonly spec?: object;
   /** Another image; one of no service we know unless said otherwise. */
-  readonly newer?: string;
+  readonly newerImage?: string;
   /** A change of the spec that is no other image. */
   readonly change: object;
 }
 
-export const casts: readonly Cast[] = [
+export const serviceFixtures: readonly KindFixture[] = [
   {
     kind: 'Memcached',
     kinds: ['Memcached'],
@@ -49,104 +49,108 @@ export const casts: readonly Cast[] = [
 
 /** What is given, and then all the others. */
 const bringUp =
-  (cast: Cast, spec: object = {}) =>
-  async (stage: Stage): Promise<void> => {
-    await giving(cast)?.(stage);
-    await making(cast, spec)(stage);
+  (fixture: KindFixture, spec: object = {}) =>
+  async (ctx: ScenarioContext): Promise<void> => {
+    await prerequisiteSetupFor(fixture)?.(ctx);
+    await deployResources(fixture, spec)(ctx);
   };
 
-export const giving = ({ given = [] }: Cast): Workload['before'] =>
-  given.length === 0 ? undefined : (stage) => made(stage, given, () => ({}));
+export const prerequisiteSetupFor = ({ prerequisites = [] }: KindFixture): SimulationWorkload['setup'] =>
+  prerequisites.length === 0 ? undefined : (ctx) => applyAndWait(ctx, prerequisites, () => ({}));
 
-const making =
-  ({ resources, kind, name, spec: own }: Cast, spec: object = {}) =>
-  (stage: Stage): Promise<void> =>
-    made(stage, resources, (resource) => ({ ...(resource === `${kind}/${name}` ? own : {}), ...spec }));
+const deployResources =
+  ({ resources, kind, name, spec: baseSpec }: KindFixture, spec: object = {}) =>
+  (ctx: ScenarioContext): Promise<void> =>
+    applyAndWait(ctx, resources, (resource) => ({ ...(resource === `${kind}/${name}` ? baseSpec : {}), ...spec }));
 
-async function made(stage: Stage, resources: readonly string[], specOf: (resource: string) => object): Promise<void> {
+async function applyAndWait(
+  ctx: ScenarioContext,
+  resources: readonly string[],
+  specOf: (resource: string) => object,
+): Promise<void> {
   for (const resource of resources) {
     const [kind = '', name = ''] = resource.split('/');
-    await stage.apply(kind, name, specOf(resource));
+    await ctx.apply(kind, name, specOf(resource));
   }
-  await stage.ready(...resources);
+  await ctx.waitForReady(...resources);
 }
 
 /** What is done to every kind. */
-export function common(cast: Cast): Workload[] {
-  const { kind, kinds, name, resources, change, given = [] } = cast;
-  const before = giving(cast);
-  const named = (what: string, rest: Omit<Workload, 'name' | 'kinds'>): Workload => ({
-    name: `${kind.toLowerCase()} ${what}`,
+export function buildLifecycleWorkloads(fixture: KindFixture): SimulationWorkload[] {
+  const { kind, kinds, name, resources, change, prerequisites = [] } = fixture;
+  const setup = prerequisiteSetupFor(fixture);
+  const defineWorkload = (title: string, rest: Omit<SimulationWorkload, 'name' | 'kinds'>): SimulationWorkload => ({
+    name: `${kind.toLowerCase()} ${title}`,
     kinds,
     ...rest,
   });
   const self = `${kind}/${name}`;
   return [
-    named('bring-up', { ...(before === undefined ? {} : { before }), story: making(cast) }),
-    named('upgrade', {
-      before: bringUp(cast),
-      story: async (stage) => {
-        await stage.patch(kind, name, { spec: { image: cast.newer ?? newer } });
-        await stage.ready(self);
+    defineWorkload('bring-up', { ...(setup === undefined ? {} : { setup }), run: deployResources(fixture) }),
+    defineWorkload('upgrade', {
+      setup: bringUp(fixture),
+      run: async (ctx) => {
+        await ctx.patch(kind, name, { spec: { image: fixture.newerImage ?? newerImage } });
+        await ctx.waitForReady(self);
       },
     }),
-    named('change', {
-      before: bringUp(cast),
-      story: async (stage) => {
-        await stage.patch(kind, name, change);
-        await stage.ready(self);
+    defineWorkload('change', {
+      setup: bringUp(fixture),
+      run: async (ctx) => {
+        await ctx.patch(kind, name, change);
+        await ctx.waitForReady(self);
       },
     }),
-    named('deletion, Retain', {
-      before: bringUp(cast),
-      story: async (stage) => {
-        await stage.remove(stage.typeOf(kind), name);
-        await stage.gone(self);
+    defineWorkload('deletion, Retain', {
+      setup: bringUp(fixture),
+      run: async (ctx) => {
+        await ctx.remove(ctx.typeOf(kind), name);
+        await ctx.waitForDeletion(self);
       },
     }),
-    named('deletion, Delete', {
-      before: bringUp(cast, { deletionPolicy: 'Delete' }),
-      story: async (stage) => {
-        await stage.remove(stage.typeOf(kind), name);
-        await stage.gone(self);
+    defineWorkload('deletion, Delete', {
+      setup: bringUp(fixture, { deletionPolicy: 'Delete' }),
+      run: async (ctx) => {
+        await ctx.remove(ctx.typeOf(kind), name);
+        await ctx.waitForDeletion(self);
       },
     }),
-    named('deletion, namespace', {
-      before: bringUp(cast, { deletionPolicy: 'Delete' }),
-      story: async (stage) => {
-        await stage.remove(Builtin.Namespace, 'cloud');
-        await stage.gone(...given, ...resources);
-        await stage.until('the namespace is gone', () => stage.find(Builtin.Namespace, 'cloud') === undefined);
+    defineWorkload('deletion, namespace', {
+      setup: bringUp(fixture, { deletionPolicy: 'Delete' }),
+      run: async (ctx) => {
+        await ctx.remove(Builtin.Namespace, 'cloud');
+        await ctx.waitForDeletion(...prerequisites, ...resources);
+        await ctx.waitFor('the namespace is gone', () => ctx.find(Builtin.Namespace, 'cloud') === undefined);
       },
     }),
-    named('status lost', {
-      before: bringUp(cast),
-      story: async (stage) => {
-        const found = stage.find(stage.typeOf(kind), name);
+    defineWorkload('status lost', {
+      setup: bringUp(fixture),
+      run: async (ctx) => {
+        const found = ctx.find(ctx.typeOf(kind), name);
         if (found !== undefined)
-          await stage.person.replace(stage.typeOf(kind), { ...found, status: {} }, { subresource: 'status' });
-        await stage.ready(self);
+          await ctx.userClient.replace(ctx.typeOf(kind), { ...found, status: {} }, { subresource: 'status' });
+        await ctx.waitForReady(self);
       },
     }),
   ];
 }
 
-const [memcached, , keystone] = casts as [Cast, Cast, Cast];
+const [memcached, , keystone] = serviceFixtures as [KindFixture, KindFixture, KindFixture];
 
-const special: readonly Workload[] = [
+const specialWorkloads: readonly SimulationWorkload[] = [
   {
     name: 'memcached stranger',
     kinds: memcached.kinds,
-    before: async (stage) => {
+    setup: async (ctx) => {
       const metadata = { name: 'memcached', namespace: 'cloud' };
       const spec = { ports: [{ port: 80 }], selector: { app: 'other' } };
-      await stage.person.create(Builtin.Service, { apiVersion: 'v1', kind: 'Service', metadata, spec });
+      await ctx.userClient.create(Builtin.Service, { apiVersion: 'v1', kind: 'Service', metadata, spec });
     },
-    story: async (stage) => {
-      await stage.apply('Memcached', 'memcached');
-      await stage.pass(30_000);
-      await stage.remove(Builtin.Service, 'memcached');
-      await stage.ready('Memcached/memcached');
+    run: async (ctx) => {
+      await ctx.apply('Memcached', 'memcached');
+      await ctx.advanceTime(30_000);
+      await ctx.remove(Builtin.Service, 'memcached');
+      await ctx.waitForReady('Memcached/memcached');
     },
   },
   {
@@ -155,78 +159,85 @@ const special: readonly Workload[] = [
     // How often a Job that fails is tried, and which try it was: the count of a failure can be lost with a status.
     mayDiffer: {
       inRandomRuns: [
-        ...jobRuns('keystone-db-sync'),
-        ...fields('Job/keystone-db-sync', `metadata.annotations.${Annotation.attempt}`),
+        ...jobRunDiffIds('keystone-db-sync'),
+        ...fieldDiffIds('Job/keystone-db-sync', `metadata.annotations.${Annotation.attempt}`),
       ],
     },
     kinds: keystone.kinds,
-    story: async (stage) => {
+    run: async (ctx) => {
       for (const resource of keystone.resources) {
         const [kind = '', name = ''] = resource.split('/');
-        await stage.apply(kind, name);
+        await ctx.apply(kind, name);
       }
-      await stage.until('there is a password', () => stage.find(Builtin.Secret, 'keystone-db-password') !== undefined);
-      const data = stage.find(Builtin.Secret, 'keystone-db-password')?.['data'] as { password: string } | undefined;
+      await ctx.waitFor('there is a password', () => ctx.find(Builtin.Secret, 'keystone-db-password') !== undefined);
+      const data = ctx.find(Builtin.Secret, 'keystone-db-password')?.['data'] as { password: string } | undefined;
       const password = Buffer.from(data?.password ?? '', 'base64').toString();
-      const end = stage.behave('db-sync', { exitCode: 1, log: `denied: keystone identified by ${password}` });
-      await stage.until('the Job failed for the second time', () => {
-        const job = stage.find(Builtin.Job, 'keystone-db-sync');
-        return job?.metadata.annotations?.[Annotation.attempt] === '2' && hasCondition(job, 'Failed');
+      const restorePods = ctx.setPodBehavior('db-sync', {
+        exitCode: 1,
+        log: `denied: keystone identified by ${password}`,
       });
-      end();
-      await stage.ready(...keystone.resources);
+      await ctx.waitFor('the Job failed for the second time', () => {
+        const job = ctx.find(Builtin.Job, 'keystone-db-sync');
+        return job?.metadata.annotations?.[Annotation.attempt] === '2' && isConditionTrue(job, 'Failed');
+      });
+      restorePods();
+      await ctx.waitForReady(...keystone.resources);
     },
   },
   {
     name: 'keystone deletion, everything at once',
     kinds: keystone.kinds,
-    before: bringUp(keystone, { deletionPolicy: 'Delete' }),
-    story: async (stage) => {
+    setup: bringUp(keystone, { deletionPolicy: 'Delete' }),
+    run: async (ctx) => {
       for (const resource of keystone.resources) {
         const [kind = '', name = ''] = resource.split('/');
-        await stage.remove(stage.typeOf(kind), name);
+        await ctx.remove(ctx.typeOf(kind), name);
       }
-      await stage.gone(...keystone.resources);
+      await ctx.waitForDeletion(...keystone.resources);
     },
   },
   {
     name: 'keystone rotation',
     kinds: keystone.kinds,
-    before: bringUp(keystone),
-    story: async (stage) => {
-      await stage.patch('Keystone', 'keystone', {
+    setup: bringUp(keystone),
+    run: async (ctx) => {
+      await ctx.patch('Keystone', 'keystone', {
         metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } },
       });
-      await stage.until('the password is set', () => {
-        const secret = stage.find(Builtin.Secret, 'keystone-db-password');
+      await ctx.waitFor('the password is set', () => {
+        const secret = ctx.find(Builtin.Secret, 'keystone-db-password');
         return secret?.metadata.annotations?.[Annotation.rotatedFor] !== undefined;
       });
-      await stage.pass(60_000);
-      await stage.ready('Keystone/keystone');
+      await ctx.advanceTime(60_000);
+      await ctx.waitForReady('Keystone/keystone');
     },
   },
-  { name: 'keystone outage', kinds: keystone.kinds, before: bringUp(keystone), story: outage },
+  { name: 'keystone outage', kinds: keystone.kinds, setup: bringUp(keystone), run: runOutage },
 ];
 
 /** Ten minutes without an answer: by then every watch that was silent is begun anew. */
-async function outage(stage: Stage): Promise<void> {
-  const status = () => (stage.find(stage.typeOf('Keystone'), 'keystone')?.['status'] ?? {}) as Partial<Status>;
-  const end = stage.behave('api', { neverReady: true });
-  await stage.pass(500_000);
+async function runOutage(ctx: ScenarioContext): Promise<void> {
+  const status = () =>
+    (ctx.find(ctx.typeOf('Keystone'), 'keystone')?.['status'] ?? {}) as Partial<CustomResourceStatus>;
+  const restorePods = ctx.setPodBehavior('api', { neverReady: true });
+  await ctx.advanceTime(500_000);
   const available = status().conditions?.find(({ type }) => type === 'Available');
-  stage.check('Keystone is not Available while nothing answers', available?.status === 'False');
-  stage.check('Keystone is Degraded while nothing answers', status().state === 'Degraded');
-  await stage.pass(100_000);
-  end();
-  await stage.until('it is well', () => status().state === 'Ready');
+  ctx.check('Keystone is not Available while nothing answers', available?.status === 'False');
+  ctx.check('Keystone is Degraded while nothing answers', status().state === 'Degraded');
+  await ctx.advanceTime(100_000);
+  restorePods();
+  await ctx.waitFor('it is well', () => status().state === 'Ready');
   const last = status().outages?.at(-1);
-  const length = Date.parse(last?.endTime ?? '') - Date.parse(last?.startTime ?? '');
-  stage.check('the outage is told from when to when', length > 400_000 && length < 800_000);
+  const durationMs = Date.parse(last?.endTime ?? '') - Date.parse(last?.startTime ?? '');
+  ctx.check('the outage is told from when to when', durationMs > 400_000 && durationMs < 800_000);
 }
 
 /** The Job has a Pod that has begun. */
-export function isAtWork(stage: Stage, job: string): boolean {
-  return ((stage.find(Builtin.Job, job)?.['status'] ?? {}) as { active?: number; ready?: number }).ready === 1;
+export function isJobRunning(ctx: ScenarioContext, job: string): boolean {
+  return ((ctx.find(Builtin.Job, job)?.['status'] ?? {}) as { active?: number; ready?: number }).ready === 1;
 }
 
-export const workloads: readonly Workload[] = [...casts.flatMap(common), ...special];
+export const serviceWorkloads: readonly SimulationWorkload[] = [
+  ...serviceFixtures.flatMap(buildLifecycleWorkloads),
+  ...specialWorkloads,
+];

@@ -2,23 +2,27 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import type { ApiError } from '../../src/kube/errors.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { HttpKubeClient, type HttpKubeClientOptions, type RequestInfo } from '../../src/runtime/client/client.ts';
-import { Credentials, type User } from '../../src/runtime/client/credentials.ts';
+import { HttpKubeClient, type HttpKubeClientOptions, type ApiRequestInfo } from '../../src/runtime/client/client.ts';
+import { KubeCredentials, type KubeconfigUser } from '../../src/runtime/client/credentials.ts';
 import { systemClock } from '../../src/runtime/system.ts';
 
-export const ref = { namespace: 'openstack', name: 'keystone' };
-export const deployment: KubeObject = { apiVersion: 'apps/v1', kind: Builtin.Deployment.kind, metadata: ref };
+export const stubObjectRef = { namespace: 'openstack', name: 'keystone' };
+export const stubDeployment: KubeObject = {
+  apiVersion: 'apps/v1',
+  kind: Builtin.Deployment.kind,
+  metadata: stubObjectRef,
+};
 
 /** A server that answers as a test says, and notes what it was asked; and clients of it. */
-export class Answering {
+export class StubApiServer {
   readonly server: Server;
-  answer: (request: IncomingMessage, response: ServerResponse) => void = (_, response) =>
-    json(response, 200, deployment);
-  readonly seen: (Pick<IncomingMessage, 'method' | 'url' | 'headers'> & { readonly body: unknown })[] = [];
+  handler: (request: IncomingMessage, response: ServerResponse) => void = (_, response) =>
+    sendJson(response, 200, stubDeployment);
+  readonly received: (Pick<IncomingMessage, 'method' | 'url' | 'headers'> & { readonly body: unknown })[] = [];
   /** What the clients told of their requests. */
-  readonly requests: RequestInfo[] = [];
+  readonly requests: ApiRequestInfo[] = [];
   connections = 0;
-  readonly open: HttpKubeClient[] = [];
+  readonly clients: HttpKubeClient[] = [];
 
   private constructor() {
     this.server = createServer((request, response) => {
@@ -26,48 +30,53 @@ export class Answering {
       request.on('data', (chunk: Buffer) => (text += chunk.toString()));
       request.on('end', () => {
         const { method, url, headers } = request;
-        this.seen.push({ method, url, headers, body: text === '' ? undefined : JSON.parse(text) });
-        this.answer(request, response);
+        this.received.push({ method, url, headers, body: text === '' ? undefined : JSON.parse(text) });
+        this.handler(request, response);
       });
     });
     this.server.on('connection', () => this.connections++);
   }
 
-  static async start(): Promise<Answering> {
-    const api = new Answering();
+  static async start(): Promise<StubApiServer> {
+    const api = new StubApiServer();
     await new Promise<void>((resolve) => api.server.listen(0, '127.0.0.1', resolve));
     return api;
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.open.map((client) => client.close()));
+    await Promise.all(this.clients.map((client) => client.close()));
     this.server.closeAllConnections();
     await new Promise((resolve) => this.server.close(resolve));
   }
 
-  clientFor(options: Partial<HttpKubeClientOptions> = {}, user: User = {}, path = ''): HttpKubeClient {
+  clientFor(options: Partial<HttpKubeClientOptions> = {}, user: KubeconfigUser = {}, path = ''): HttpKubeClient {
     const url = `http://127.0.0.1:${(this.server.address() as AddressInfo).port}${path}`;
     const access = {
       server: url,
       namespace: undefined,
       proxy: undefined,
-      credentials: new Credentials({ server: url }, user, systemClock),
+      credentials: new KubeCredentials({ server: url }, user, systemClock),
     };
     const client = new HttpKubeClient(access, {
       clock: systemClock,
       onRequest: (info) => this.requests.push(info),
       ...options,
     });
-    this.open.push(client);
+    this.clients.push(client);
     return client;
   }
 }
 
-export function json(response: ServerResponse, code: number, body: object, headers: Record<string, string> = {}): void {
+export function sendJson(
+  response: ServerResponse,
+  code: number,
+  body: object,
+  headers: Record<string, string> = {},
+): void {
   response.writeHead(code, { 'Content-Type': 'application/json', ...headers }).end(JSON.stringify(body));
 }
 
 /** What a request is refused with. */
-export async function failure(promise: Promise<unknown>): Promise<ApiError> {
+export async function captureApiError(promise: Promise<unknown>): Promise<ApiError> {
   return (await promise.catch((error: unknown) => error)) as ApiError;
 }

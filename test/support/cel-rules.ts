@@ -9,7 +9,7 @@ export interface CelRule {
 }
 
 /** Returns the rule whose CEL expression contains or matches `part`. Throws unless exactly one rule does. */
-export function findRule(rules: readonly CelRule[], part: string | RegExp): CelRule {
+export function findCelRule(rules: readonly CelRule[], part: string | RegExp): CelRule {
   const [found, ...others] = rules.filter(({ expression }) =>
     typeof part === 'string' ? expression.includes(part) : part.test(expression),
   );
@@ -22,7 +22,7 @@ export function findRule(rules: readonly CelRule[], part: string | RegExp): CelR
  * Returns a pattern for the message that the API server reports when the rule fails. The API server identifies a
  * failed rule only by its message. Values that a `messageExpression` inserts between its literals match any text.
  */
-export function messagePattern({ expression, message, messageExpression = '' }: CelRule): RegExp {
+export function celMessagePattern({ expression, message, messageExpression = '' }: CelRule): RegExp {
   const literals = [...messageExpression.matchAll(/(['"])((?:\\.|(?!\1).)*)\1/g)].map(([, , text = '']) =>
     text.replaceAll(/\\(.)/g, '$1'),
   );

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { Cli } from '../../src/cli/cli.ts';
+import type { CliEnvironment } from '../../src/cli/cli.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { Clock } from '../../src/kube/ports.ts';
 import { kinds } from '../../src/machines/index.ts';
@@ -8,25 +8,25 @@ import { loadDiagrams } from '../../src/web/diagrams.ts';
 const diagrams = loadDiagrams(kinds, join(import.meta.dirname, '..', '..', 'visualizations'));
 
 /** The plugin's world: a cluster, nobody who could be asked, and a kubectl that does nothing and says nothing. */
-export function cliFor(
-  place: { readonly client: KubeClient; readonly clock: Clock; readonly namespace?: string },
+export function createTestCli(
+  connection: { readonly client: KubeClient; readonly clock: Clock; readonly namespace?: string },
   print: (text: string) => void,
-  more: Partial<Cli> = {},
-): Cli {
-  const { client, clock, namespace = 'default' } = place;
+  overrides: Partial<CliEnvironment> = {},
+): CliEnvironment {
+  const { client, clock, namespace = 'default' } = connection;
   return {
     kinds,
     diagrams,
     connect: () => Promise.resolve({ client, namespace }),
     kubectl: () => Promise.resolve(0),
     download: () => Promise.resolve({ code: 1, tail: '' }),
-    answerOf: () => Promise.resolve(''),
-    ask: () => Promise.resolve(false),
-    answers: () => Promise.resolve(true),
+    captureKubectl: () => Promise.resolve(''),
+    prompt: () => Promise.resolve(false),
+    isWebUiReachable: () => Promise.resolve(true),
     clock,
     isTerminal: false,
     print,
-    complain: print,
-    ...more,
+    printError: print,
+    ...overrides,
   };
 }

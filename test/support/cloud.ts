@@ -4,24 +4,24 @@ import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import type { Random } from '../../src/kube/ports.ts';
 import { VirtualClock } from '../../src/kube/virtual-clock.ts';
-import { crdFor } from '../../src/machines/engine/documents/crd.ts';
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import { GROUP, VERSION } from '../../src/machines/engine/resource.ts';
-import type { Settings } from '../../src/machines/engine/scope.ts';
-import { defaultSettings } from '../../src/machines/engine/settings.ts';
+import { buildCrd } from '../../src/machines/engine/documents/crd.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import { API_GROUP, API_VERSION } from '../../src/machines/engine/resource.ts';
+import type { OperatorConfig } from '../../src/machines/engine/scope.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/settings.ts';
 import { kinds as allKinds } from '../../src/machines/index.ts';
 import { createOperator, type Operator, type OperatorOptions } from '../../src/runtime/operator.ts';
-import { keyFor } from '../../src/sandbox/api/identity.ts';
-import { seeded } from '../../src/sandbox/test-world.ts';
-import { startWorld, type World, type WorldOptions } from '../../src/sandbox/world.ts';
+import { storageKeyFor } from '../../src/sandbox/api/identity.ts';
+import { seededRandom } from '../../src/sandbox/test-world.ts';
+import { startSimulatedCluster, type SimulatedCluster, type SimulatedClusterOptions } from '../../src/sandbox/world.ts';
 
 await loadX509();
 
-export const silent = pino({ level: 'silent' });
+export const silentLogger = pino({ level: 'silent' });
 
 /** A world on virtual time with the CRDs in it, and operators that can be started, killed and started again. */
-export interface TestCloud {
-  readonly world: World;
+export interface TestCluster {
+  readonly world: SimulatedCluster;
   readonly clock: VirtualClock;
   readonly random: Random;
   /** The cluster as a person with all rights sees it, without lag. */
@@ -35,42 +35,42 @@ export interface TestCloud {
 
 export const namespace = 'default';
 
-export async function testCloud(
-  options: Partial<WorldOptions> & { seed?: number; kinds?: readonly Kind[] } = {},
-): Promise<TestCloud> {
+export async function createTestCluster(
+  options: Partial<SimulatedClusterOptions> & { seed?: number; kinds?: readonly KindDefinition[] } = {},
+): Promise<TestCluster> {
   const clock = new VirtualClock();
-  const random = seeded(options.seed ?? 1);
+  const random = seededRandom(options.seed ?? 1);
   const kinds = options.kinds ?? allKinds;
-  const world = startWorld({ clock, random, ...options });
-  const cloud = cloudIn(world, clock, random, kinds);
-  const { admin } = cloud;
+  const world = startSimulatedCluster({ clock, random, ...options });
+  const cluster = wrapSandbox(world, clock, random, kinds);
+  const { admin } = cluster;
   await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'operator' } });
   for (const kind of kinds) await admin.create(Builtin.CustomResourceDefinition, cachedCrdFor(kind));
-  return cloud;
+  return cluster;
 }
 
-const crds = new WeakMap<Kind, KubeObject>();
+const crds = new WeakMap<KindDefinition, KubeObject>();
 
-function cachedCrdFor(kind: Kind): KubeObject {
-  const crd = crds.get(kind) ?? crdFor(kind);
+function cachedCrdFor(kind: KindDefinition): KubeObject {
+  const crd = crds.get(kind) ?? buildCrd(kind);
   crds.set(kind, crd);
   return crd;
 }
 
 /** A custom resource to apply. */
-export type Manifest = readonly [kind: string, name: string, spec?: object | undefined];
+export type ResourceManifest = readonly [kind: string, name: string, spec?: object | undefined];
 
 /** Keystone and its dependencies, with default specs. */
-export const keystoneStack: readonly Manifest[] = [
+export const keystoneStack: readonly ResourceManifest[] = [
   ['MariaDB', 'mariadb'],
   ['Memcached', 'memcached'],
   ['Keystone', 'keystone'],
 ];
 
 /** Must be JSON, because the options are part of the cache key. */
-interface ReadyCloudOptions extends Pick<WorldOptions, 'nodes' | 'delays' | 'historyLength'> {
+interface ReadyClusterOptions extends Pick<SimulatedClusterOptions, 'nodes' | 'delays' | 'historyLength'> {
   /** Settings of the operator that brings the resources up. */
-  readonly settings?: Settings;
+  readonly settings?: OperatorConfig;
   /** Namespace of the resources. `TestCloud.apply`, `get` and `cr` always use `default`. */
   readonly namespace?: string;
   /** Labels of that namespace. */
@@ -86,39 +86,47 @@ const snapshots = new Map<string, ReturnType<typeof bringUp>>();
  * that cloud, so the result does not depend on the order of the tests. The snapshot has no watch history.
  * Rejects if the resources are not Ready after one hour of virtual time.
  */
-export async function readyCloud(resources: readonly Manifest[], options: ReadyCloudOptions = {}): Promise<TestCloud> {
+export async function createReadyCluster(
+  resources: readonly ResourceManifest[],
+  options: ReadyClusterOptions = {},
+): Promise<TestCluster> {
   const key = JSON.stringify([resources.map(([kind, name, spec = {}]) => [kind, name, spec]), options]);
   const pending = snapshots.get(key) ?? bringUp(resources, options);
   snapshots.set(key, pending);
   const { snapshot, now } = await pending;
   const clock = new VirtualClock(now);
   // With the seed of the bring-up, a password that is wrongly generated again could equal the original.
-  const random = seeded(2);
-  const world = startWorld({ clock, random, ...options });
+  const random = seededRandom(2);
+  const world = startSimulatedCluster({ clock, random, ...options });
   world.restore(snapshot);
-  return cloudIn(world, clock, random, allKinds);
+  return wrapSandbox(world, clock, random, allKinds);
 }
 
-async function bringUp(resources: readonly Manifest[], options: ReadyCloudOptions) {
-  const { settings = defaultSettings, namespace: target = namespace } = options;
-  const cloud = await testCloud(options);
-  const { admin, clock, world } = cloud;
+async function bringUp(resources: readonly ResourceManifest[], options: ReadyClusterOptions) {
+  const { settings = defaultOperatorConfig, namespace: target = namespace } = options;
+  const cluster = await createTestCluster(options);
+  const { admin, clock, world } = cluster;
   if (target !== namespace)
     await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: target } });
   if (options.namespaceLabels !== undefined)
     await admin.mergePatch(Builtin.Namespace, { name: target }, { metadata: { labels: options.namespaceLabels } });
-  const operator = await cloud.start({ settings });
-  for (const [kind, name, spec] of resources) await cloud.apply(kind, name, spec, { namespace: target });
-  const isUp = await clock.until(() =>
-    resources.every(([kind, name]) => isReady(world.api.find(cloud.typeOf(kind), { namespace: target, name }))),
+  const operator = await cluster.start({ settings });
+  for (const [kind, name, spec] of resources) await cluster.apply(kind, name, spec, { namespace: target });
+  const areReady = await clock.advanceUntil(() =>
+    resources.every(([kind, name]) => isReady(world.api.find(cluster.typeOf(kind), { namespace: target, name }))),
   );
   operator.kill();
   world.stop();
-  if (!isUp) throw new Error(`the resources did not become Ready: ${JSON.stringify(resources)}`);
+  if (!areReady) throw new Error(`the resources did not become Ready: ${JSON.stringify(resources)}`);
   return { snapshot: world.snapshot(), now: clock.now() };
 }
 
-function cloudIn(world: World, clock: VirtualClock, random: Random, kinds: readonly Kind[]): TestCloud {
+function wrapSandbox(
+  world: SimulatedCluster,
+  clock: VirtualClock,
+  random: Random,
+  kinds: readonly KindDefinition[],
+): TestCluster {
   const admin = world.client({ manager: 'kubectl' });
   const typeOf = (name: string): ResourceType => {
     const kind = kinds.find((candidate) => candidate.declaration.kind === name);
@@ -130,36 +138,36 @@ function cloudIn(world: World, clock: VirtualClock, random: Random, kinds: reado
     clock,
     random,
     admin,
-    start: async (more = {}) => {
+    start: async (overrides = {}) => {
       const operator = await createOperator({
         client: world.client(),
         clock,
         random,
         kinds,
-        settings: defaultSettings,
+        settings: defaultOperatorConfig,
         identity: 'test',
         ownNamespace: 'operator',
-        log: silent,
-        ...more,
+        log: silentLogger,
+        ...overrides,
       });
-      void operator.lead();
+      void operator.runAsLeader();
       return operator;
     },
     apply: (kind, name, spec = {}, metadata = {}) =>
       admin.apply(typeOf(kind), {
-        apiVersion: `${GROUP}/${VERSION}`,
+        apiVersion: `${API_GROUP}/${API_VERSION}`,
         kind,
         metadata: { namespace, name, ...metadata },
         spec,
       }),
-    get: (type, name) => peek(world, type, name),
-    cr: (kind, name) => peek(world, typeOf(kind), name),
+    get: (type, name) => readFromStore(world, type, name),
+    cr: (kind, name) => readFromStore(world, typeOf(kind), name),
     typeOf,
   };
 }
 
-function peek(world: World, type: ResourceType, name: string): KubeObject | undefined {
-  return world.api.store.get(type, keyFor(type, type.namespaced ? { namespace, name } : { name }));
+function readFromStore(world: SimulatedCluster, type: ResourceType, name: string): KubeObject | undefined {
+  return world.api.store.get(type, storageKeyFor(type, type.namespaced ? { namespace, name } : { name }));
 }
 
 export function isReady(cr: KubeObject | undefined): boolean {
@@ -177,22 +185,24 @@ export function conditionOf(object: KubeObject | undefined, type: string) {
 }
 
 /** As where the definition is of a later version than the operator. */
-export async function admitAnySpec(admin: KubeClient, { plural, group }: ResourceType): Promise<void> {
+export async function disableSpecValidation(admin: KubeClient, { plural, group }: ResourceType): Promise<void> {
   const name = `${plural}.${group}`;
   const definition = await admin.get(Builtin.CustomResourceDefinition, { name });
-  const { versions } = structuredClone(definition['spec']) as Definition;
-  const anything = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
-  for (const { schema } of versions) schema.openAPIV3Schema.properties['spec'] = anything;
+  const { versions } = structuredClone(definition['spec']) as CrdSpec;
+  const anyObjectSchema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+  for (const { schema } of versions) schema.openAPIV3Schema.properties['spec'] = anyObjectSchema;
   await admin.mergePatch(Builtin.CustomResourceDefinition, { name }, { spec: { versions } });
 }
 
-interface Definition {
+interface CrdSpec {
   readonly versions: readonly {
     readonly schema: { readonly openAPIV3Schema: { properties: Record<string, object> } };
   }[];
 }
 
 /** The same client, but for these verbs. */
-export function withOther(client: KubeClient, verbs: Partial<KubeClient>): KubeClient {
-  return new Proxy(client, { get: (to, name) => Reflect.get(verbs, name) ?? Reflect.get(to, name).bind(to) });
+export function withClientOverrides(client: KubeClient, overrides: Partial<KubeClient>): KubeClient {
+  return new Proxy(client, {
+    get: (target, name) => Reflect.get(overrides, name) ?? Reflect.get(target, name).bind(target),
+  });
 }

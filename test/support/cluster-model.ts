@@ -1,5 +1,5 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { namespace, type TestCloud } from './cloud.ts';
+import { namespace, type TestCluster } from './cloud.ts';
 
 interface Volume {
   /** The sequence number of the last write on the volume. */
@@ -15,22 +15,22 @@ interface Volume {
  * bootstraps from the newest volume once all members in the members Secret run. Synced members write once per second.
  * An image whose tag ends in `-missing` cannot be pulled.
  */
-export class ClusterModel {
+export class ReplicationModel {
   /** Bootstraps that ignored a newer volume, and servers that started on the data of a newer version. */
   readonly violations: string[] = [];
-  readonly #cloud: TestCloud;
-  readonly #set: string;
+  readonly #cluster: TestCluster;
+  readonly #statefulSet: string;
   /** By the UID of the PVC. */
   readonly #volumes = new Map<string | undefined, Volume>();
   readonly #stopped: string[] = [];
   #synced: readonly KubeObject[] = [];
   #lastWrite = 0;
   readonly #blocked: string[] = [];
-  #rules: (() => void)[] = [];
+  #ruleRemovers: (() => void)[] = [];
 
-  constructor(cloud: TestCloud, set: string) {
-    this.#cloud = cloud;
-    this.#set = set;
+  constructor(cluster: TestCluster, statefulSet: string) {
+    this.#cluster = cluster;
+    this.#statefulSet = statefulSet;
     this.#updateReadiness();
   }
 
@@ -52,17 +52,18 @@ export class ClusterModel {
   /** Advances the virtual clock and the model. */
   async run(seconds: number): Promise<void> {
     for (let second = 0; second < seconds; second++) {
-      await this.#cloud.clock.advance(1000);
+      await this.#cluster.clock.advance(1000);
       this.#step();
     }
   }
 
   #step(): void {
-    const started = this.#cloud.world.api.store
+    const started = this.#cluster.world.api.store
       .list(Builtin.Pod, namespace)
       .filter((pod) => this.#isMember(pod) && isRunning(pod));
     for (const pod of started) this.#checkVersion(pod);
-    const data = this.#cloud.get(Builtin.Secret, `${this.#set}-members`)?.['data'] as { count: string } | undefined;
+    const data = this.#cluster.get(Builtin.Secret, `${this.#statefulSet}-members`)?.['data'] as
+      { count: string } | undefined;
     const count = Number(atob(data?.count ?? ''));
     const running = started.filter(
       ({ metadata: { name } }) => Number(name.at(-1)) < count && !this.#stopped.includes(name),
@@ -82,7 +83,7 @@ export class ClusterModel {
 
   #checkBootstrap(members: readonly KubeObject[]): void {
     if (this.#lastWrite === 0 || members.some((pod) => this.#volumeOf(pod).lastWrite === this.#lastWrite)) return;
-    const newest = this.#cloud.world.api.store
+    const newest = this.#cluster.world.api.store
       .list(Builtin.PersistentVolumeClaim, namespace)
       .find(
         ({ metadata }) => this.#volumes.get(metadata.uid)?.lastWrite === this.#lastWrite && !metadata.deletionTimestamp,
@@ -100,27 +101,27 @@ export class ClusterModel {
   }
 
   #volumeOf({ metadata: { name } }: KubeObject): Volume {
-    const uid = this.#cloud.get(Builtin.PersistentVolumeClaim, `data-${name}`)?.metadata.uid;
+    const uid = this.#cluster.get(Builtin.PersistentVolumeClaim, `data-${name}`)?.metadata.uid;
     if (!this.#volumes.has(uid)) this.#volumes.set(uid, { lastWrite: 0, version: 0 });
     return this.#volumes.get(uid)!;
   }
 
   /** The sandbox evaluates behavior rules only when one is added or removed. */
   #updateReadiness(): void {
-    const { world } = this.#cloud;
+    const { world } = this.#cluster;
     const cannotStart = (pod: KubeObject): boolean =>
       !isRunning(pod) &&
       (this.#blocked.includes(pod.metadata.name) || JSON.stringify(pod['spec']).includes('-missing"'));
-    const previous = this.#rules;
-    this.#rules = [
-      world.behave((pod) => this.#isMember(pod) && !this.#isSynced(pod), { neverReady: true }),
-      world.behave(cannotStart, { imageMissing: true }),
+    const previous = this.#ruleRemovers;
+    this.#ruleRemovers = [
+      world.overridePodBehavior((pod) => this.#isMember(pod) && !this.#isSynced(pod), { neverReady: true }),
+      world.overridePodBehavior(cannotStart, { imageMissing: true }),
     ];
-    for (const end of previous) end();
+    for (const remove of previous) remove();
   }
 
   #isMember({ metadata: { name } }: KubeObject): boolean {
-    return name.slice(0, -2) === this.#set;
+    return name.slice(0, -2) === this.#statefulSet;
   }
 
   #isSynced({ metadata: { uid } }: KubeObject): boolean {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { RealCluster } from './real-cluster.ts';
 
 /** The state of a whole cluster at one moment: as a snapshot of etcd, taken from a process that stands still meanwhile. */
-export class EtcdCopy {
+export class EtcdSnapshot {
   readonly #cluster: RealCluster;
 
   constructor(cluster: RealCluster) {
@@ -12,8 +12,8 @@ export class EtcdCopy {
     const pid = this.#pidOf('etcd');
     process.kill(pid, 'SIGSTOP');
     try {
-      rmSync(this.#copy, { recursive: true, force: true });
-      cpSync(this.#data, this.#copy, { recursive: true });
+      rmSync(this.#snapshotDir, { recursive: true, force: true });
+      cpSync(this.#dataDir, this.#snapshotDir, { recursive: true });
     } finally {
       process.kill(pid, 'SIGCONT');
     }
@@ -23,11 +23,11 @@ export class EtcdCopy {
    * Puts it back under whatever runs on the cluster. `everything`: all of the control plane is started anew, as it should
    * be; `etcd`: the API server is left running, and lists from then on what was undone. Resolves when it answers.
    */
-  async putBack(anew: 'everything' | 'etcd'): Promise<void> {
-    if (anew === 'everything') this.stop();
-    else await this.#endEtcd();
-    rmSync(this.#data, { recursive: true });
-    cpSync(this.#copy, this.#data, { recursive: true });
+  async restore(restart: 'everything' | 'etcd'): Promise<void> {
+    if (restart === 'everything') this.stop();
+    else await this.#killEtcd();
+    rmSync(this.#dataDir, { recursive: true });
+    cpSync(this.#snapshotDir, this.#dataDir, { recursive: true });
     this.start();
   }
 
@@ -42,7 +42,7 @@ export class EtcdCopy {
     execFileSync('bash', ['cluster/start.sh', '--name', name, '--kwok', String(nodes)]);
   }
 
-  async #endEtcd(): Promise<void> {
+  async #killEtcd(): Promise<void> {
     const pid = this.#pidOf('etcd');
     process.kill(pid, 'SIGKILL');
     while (isRunning(pid)) await new Promise((resolve) => setTimeout(resolve, 20));
@@ -52,11 +52,11 @@ export class EtcdCopy {
     return Number(readFileSync(join(this.#cluster.dir, 'run', `${daemon}.pid`), 'utf8').split(' ')[0]);
   }
 
-  get #data(): string {
+  get #dataDir(): string {
     return join(this.#cluster.dir, 'etcd');
   }
 
-  get #copy(): string {
+  get #snapshotDir(): string {
     return join(this.#cluster.dir, 'etcd-copy');
   }
 }

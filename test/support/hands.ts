@@ -1,26 +1,26 @@
-import type { Hands } from '../../src/effects/ports.ts';
+import type { EffectContext } from '../../src/effects/ports.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../../src/machines/engine/annotations.ts';
-import { proofOf } from '../../src/machines/engine/proof.ts';
+import { ownershipSignature } from '../../src/machines/engine/proof.ts';
 import type { SandboxApi } from '../../src/sandbox/api/api.ts';
-import { clientFor } from '../../src/sandbox/api/client.ts';
-import { object, seeded, testApi } from '../../src/sandbox/test-world.ts';
+import { createSandboxClient } from '../../src/sandbox/api/client.ts';
+import { buildObject, seededRandom, createTestApi } from '../../src/sandbox/test-world.ts';
 import { digest } from './scope.ts';
 
 /** What the effects act through, on an API server of their own; `calls` are the requests they made. */
-export interface TestHands extends Hands {
+export interface TestEffectContext extends EffectContext {
   readonly api: SandboxApi;
   readonly admin: KubeClient;
   readonly calls: string[];
-  readonly remembered: KubeObject[];
+  readonly cachedObjects: KubeObject[];
 }
 
-export function testHands(): TestHands {
-  const { api } = testApi();
+export function createTestEffectContext(): TestEffectContext {
+  const { api } = createTestApi();
   const calls: string[] = [];
-  const remembered: KubeObject[] = [];
-  const client = new Proxy(clientFor(api), {
+  const cachedObjects: KubeObject[] = [];
+  const client = new Proxy(createSandboxClient(api), {
     get: (target, verb, receiver) => {
       const call = Reflect.get(target, verb, receiver) as (type: ResourceType, ...rest: unknown[]) => unknown;
       return (type: ResourceType, ...rest: unknown[]) => {
@@ -31,23 +31,27 @@ export function testHands(): TestHands {
   });
   return {
     api,
-    admin: clientFor(api, { manager: 'kubectl' }),
+    admin: createSandboxClient(api, { manager: 'kubectl' }),
     client,
     calls,
-    remembered,
-    random: seeded(1),
+    cachedObjects,
+    random: seededRandom(1),
     digest,
-    remember: (_, answer) => void remembered.push(answer),
+    updateCache: (_, response) => void cachedObjects.push(response),
     signal: new AbortController().signal,
   };
 }
 
-export const ref = (name: string) => ({ namespace: 'default', name });
+export const defaultNamespaceRef = (name: string) => ({ namespace: 'default', name });
 
 /** A child that holds data, so that an annotation tells whose it is. */
-export function ours(type: ResourceType, name: string, rest: Record<string, unknown> = {}): KubeObject {
-  const proof = proofOf({ prove: digest, namespace: 'default', kind: 'Keystone', name: 'a' }, type.kind, name);
-  const annotations = { [Annotation.owner]: 'Keystone/a', [Annotation.proof]: proof };
+export function ownedObject(type: ResourceType, name: string, rest: Record<string, unknown> = {}): KubeObject {
+  const signature = ownershipSignature(
+    { sign: digest, namespace: 'default', kind: 'Keystone', name: 'a' },
+    type.kind,
+    name,
+  );
+  const annotations = { [Annotation.owner]: 'Keystone/a', [Annotation.proof]: signature };
   const metadata = { labels: { [Label.managedBy]: MANAGED_BY }, annotations };
-  return object(type, name, { metadata, ...rest });
+  return buildObject(type, name, { metadata, ...rest });
 }

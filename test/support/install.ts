@@ -1,10 +1,13 @@
 import { Builtin, type ResourceType } from '../../src/kube/object.ts';
-import type { TestCloud } from './cloud.ts';
+import type { TestCluster } from './cloud.ts';
 
 /** As somebody installs Gateway API, or what else the sandbox lacks. */
-export async function install(cloud: TestCloud, { group, kind, plural, version }: ResourceType): Promise<void> {
-  const anything = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
-  await cloud.admin.create(Builtin.CustomResourceDefinition, {
+export async function installStubCrd(
+  cluster: TestCluster,
+  { group, kind, plural, version }: ResourceType,
+): Promise<void> {
+  const anyObjectSchema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+  await cluster.admin.create(Builtin.CustomResourceDefinition, {
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
     metadata: { name: `${plural}.${group}`, annotations: { 'api-approved.kubernetes.io': 'unapproved, for a test' } },
@@ -18,7 +21,9 @@ export async function install(cloud: TestCloud, { group, kind, plural, version }
           served: true,
           storage: true,
           subresources: { status: {} },
-          schema: { openAPIV3Schema: { type: 'object', properties: { spec: anything, status: anything } } },
+          schema: {
+            openAPIV3Schema: { type: 'object', properties: { spec: anyObjectSchema, status: anyObjectSchema } },
+          },
         },
       ],
     },

@@ -1,16 +1,16 @@
-import type { Kind } from '../../src/machines/engine/kind.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { kinds } from '../../src/machines/index.ts';
 
 /** Kinds whose machines rest in the same states for the same facts: their steps have the same names. */
-export const machines: readonly (readonly [Kind, ...Kind[]])[] = [...Map.groupBy(kinds, stepsOf).values()].flatMap(
-  ([first, ...rest]) => (first === undefined ? [] : [[first, ...rest] as const]),
-);
+export const kindsByStepSequence: readonly (readonly [KindDefinition, ...KindDefinition[]])[] = [
+  ...Map.groupBy(kinds, stepSequenceKey).values(),
+].flatMap(([first, ...rest]) => (first === undefined ? [] : [[first, ...rest] as const]));
 
 /** By what the table of a machine is found. */
-export function stepsOf({ stepNames }: Kind): string {
+export function stepSequenceKey({ stepNames }: KindDefinition): string {
   return stepNames.join(' ');
 }
 
-export function namesOf(same: readonly Kind[]): string {
-  return same.map(({ declaration }) => declaration.kind).join(', ');
+export function formatKindNames(group: readonly KindDefinition[]): string {
+  return group.map(({ declaration }) => declaration.kind).join(', ');
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Finding } from '../../src/machines/engine/child.ts';
+import type { Observation } from '../../src/machines/engine/child.ts';
 
 /**
  * An asymmetric matcher for a message that contains all of `data`, in any order. Pass object names, field paths, flags and
@@ -52,8 +52,8 @@ export function messageThrownBy(action: () => unknown): string | undefined {
 }
 
 /** The message that explains the pending action of a finding, or undefined if there is none. */
-export function actionCause({ due }: Finding): string | undefined {
-  return due !== undefined && 'why' in due ? due.why : undefined;
+export function actionCause({ action }: Observation): string | undefined {
+  return action !== undefined && 'why' in action ? action.why : undefined;
 }
 
 /**

@@ -1,51 +1,59 @@
 import { createMachine } from 'xstate';
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import { compiled } from '../../src/machines/engine/machine/decide.ts';
-import type { Crossed, Machine } from '../../src/machines/engine/machine/machine.ts';
-import { describeTerm, type Term } from '../../src/machines/engine/machine/terms.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import { getCompiledMachine } from '../../src/machines/engine/machine/decide.ts';
+import type { TakenTransition, KindMachine } from '../../src/machines/engine/machine/machine.ts';
+import { formatGuardClause, type GuardClause } from '../../src/machines/engine/machine/terms.ts';
 
 /** A machine with one mistake in it, and what the mistake is. */
-export interface Mutant {
-  readonly mistake: string;
-  readonly machine: Machine;
+export interface MachineMutant {
+  readonly mutation: string;
+  readonly machine: KindMachine;
 }
 
-interface Arrow {
+interface TransitionConfig {
   target: string;
-  guard?: { type: string; params: { terms: Term[] } };
-  actions: { params: Crossed };
+  guard?: { type: string; params: { terms: GuardClause[] } };
+  actions: { params: TakenTransition };
 }
 
-interface Node {
-  always?: Arrow[];
-  states?: Record<string, Node>;
+interface StateNodeConfig {
+  always?: TransitionConfig[];
+  states?: Record<string, StateNodeConfig>;
 }
 
 /** Every machine that differs from the kind's in one arrow taken away, one guard term left out, or one term negated. */
-export function mutantsOf(kind: Kind): Mutant[] {
-  const { config, implementations } = compiled(kind);
-  const build = (mistake: string, edit: (arrows: Arrow[], at: number) => void, place: number[]): Mutant => {
-    const copy = structuredClone(config) as unknown as Node;
-    const [nodeAt = 0, arrowAt = 0] = place;
-    edit(nodesOf(copy)[nodeAt]?.always ?? [], arrowAt);
-    return { mistake, machine: createMachine(copy as never, implementations as never) as unknown as Machine };
+export function generateMachineMutants(kind: KindDefinition): MachineMutant[] {
+  const { config, implementations } = getCompiledMachine(kind);
+  const build = (
+    mutation: string,
+    edit: (transitions: TransitionConfig[], transitionIndex: number) => void,
+    position: number[],
+  ): MachineMutant => {
+    const copy = structuredClone(config) as unknown as StateNodeConfig;
+    const [nodeIndex = 0, transitionIndex = 0] = position;
+    edit(nodesOf(copy)[nodeIndex]?.always ?? [], transitionIndex);
+    return { mutation, machine: createMachine(copy as never, implementations as never) as unknown as KindMachine };
   };
-  return nodesOf(structuredClone(config) as unknown as Node).flatMap((node, nodeAt) =>
-    (node.always ?? []).flatMap((arrow, at) => {
-      const { from, to } = arrow.actions.params;
+  return nodesOf(structuredClone(config) as unknown as StateNodeConfig).flatMap((node, nodeIndex) =>
+    (node.always ?? []).flatMap((transition, transitionIndex) => {
+      const { from, to } = transition.actions.params;
       const name = `${from} → ${to}`;
-      const terms = arrow.guard?.params.terms ?? [];
+      const clauses = transition.guard?.params.terms ?? [];
       return [
-        build(`${name} taken away`, (arrows) => arrows.splice(at, 1), [nodeAt, at]),
-        ...terms.flatMap((term, index) => [
-          build(`${name} without ${describeTerm(term)}`, (arrows) => arrows[at]?.guard?.params.terms.splice(index, 1), [
-            nodeAt,
-            at,
-          ]),
+        build(`${name} taken away`, (transitions) => transitions.splice(transitionIndex, 1), [
+          nodeIndex,
+          transitionIndex,
+        ]),
+        ...clauses.flatMap((clause, index) => [
           build(
-            `${name} with ${describeTerm(term)} negated`,
-            (arrows) => arrows[at]?.guard?.params.terms.splice(index, 1, negated(term)),
-            [nodeAt, at],
+            `${name} without ${formatGuardClause(clause)}`,
+            (transitions) => transitions[transitionIndex]?.guard?.params.terms.splice(index, 1),
+            [nodeIndex, transitionIndex],
+          ),
+          build(
+            `${name} with ${formatGuardClause(clause)} negated`,
+            (transitions) => transitions[transitionIndex]?.guard?.params.terms.splice(index, 1, negateClause(clause)),
+            [nodeIndex, transitionIndex],
           ),
         ]),
       ];
@@ -53,20 +61,20 @@ export function mutantsOf(kind: Kind): Mutant[] {
   );
 }
 
-function nodesOf(root: Node): Node[] {
+function nodesOf(root: StateNodeConfig): StateNodeConfig[] {
   return [root, ...Object.values(root.states ?? {}).flatMap(nodesOf)];
 }
 
-function negated(term: Term): Term {
-  switch (term.name) {
+function negateClause(clause: GuardClause): GuardClause {
+  switch (clause.name) {
     case 'lifecycle':
-      return { name: 'not', is: term.is };
+      return { name: 'not', is: clause.is };
     case 'not':
-      return { name: 'lifecycle', is: term.is };
+      return { name: 'lifecycle', is: clause.is };
     case 'done':
-      return { name: 'lost', step: term.step };
+      return { name: 'lost', step: clause.step };
     case 'lost':
-      return { name: 'done', step: term.step };
+      return { name: 'done', step: clause.step };
     case 'well':
       return { name: 'ill' };
     case 'ill':

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { cache } from './tools.ts';
+import { toolCacheDir } from './tools.ts';
 
 /** A real control plane with simulated nodes. Paths of files. */
 export interface BareCluster {
@@ -14,7 +14,7 @@ export interface BareCluster {
   readonly kubectl: string;
   readonly auditLog: string;
   /** What kubectl says, with all rights. */
-  readonly ask: (...args: string[]) => string;
+  readonly runKubectl: (...args: string[]) => string;
   stop(): void;
 }
 
@@ -29,27 +29,30 @@ export function startBareCluster(name: string, options: { readonly nodes: number
   const stop = (): void => stopRealCluster(name);
   stop();
   run('bash', 'cluster/start.sh', '--name', name, '--kwok', String(options.nodes));
-  const file = join(cache, 'clusters', name, 'cluster.json');
+  const file = join(toolCacheDir, 'clusters', name, 'cluster.json');
   const { kubeconfig, bin, auditLog, dir } = JSON.parse(readFileSync(file, 'utf8')) as Record<string, string>;
   if (kubeconfig === undefined || bin === undefined || auditLog === undefined || dir === undefined)
     throw new Error(`${file} is not whole`);
   const kubectl = join(bin, 'kubectl');
-  const ask = (...args: string[]): string => run(kubectl, '--kubeconfig', kubeconfig, ...args);
-  return { name, nodes: options.nodes, dir, kubeconfig, kubectl, auditLog, ask, stop };
+  const runKubectl = (...args: string[]): string => run(kubectl, '--kubeconfig', kubeconfig, ...args);
+  return { name, nodes: options.nodes, dir, kubeconfig, kubectl, auditLog, runKubectl, stop };
 }
 
 /** `of`: the tree whose manifests are applied, where it is another version's. */
-export function startRealCluster(name: string, options: { readonly nodes: number; readonly of?: string }): RealCluster {
-  const { of = '.' } = options;
+export function startRealCluster(
+  name: string,
+  options: { readonly nodes: number; readonly sourceTree?: string },
+): RealCluster {
+  const { sourceTree = '.' } = options;
   const cluster = startBareCluster(name, options);
-  const { ask } = cluster;
-  ask('apply', '-f', 'config/namespace.yaml');
-  ask('apply', '-k', join(of, 'crds'));
-  ask('apply', '-k', join(of, 'config'));
+  const { runKubectl } = cluster;
+  runKubectl('apply', '-f', 'config/namespace.yaml');
+  runKubectl('apply', '-k', join(sourceTree, 'crds'));
+  runKubectl('apply', '-k', join(sourceTree, 'config'));
   // The operator runs beside the cluster here, under the account that the manifest gives it.
-  ask('-n', 'openstack-operator', 'delete', 'deployment', 'openstack-operator', '--wait=true');
-  ask('wait', '--for=condition=Established', 'crd', '--all', '--timeout=60s');
-  return { ...cluster, operatorKubeconfig: accountKubeconfig(name, 'openstack-operator') };
+  runKubectl('-n', 'openstack-operator', 'delete', 'deployment', 'openstack-operator', '--wait=true');
+  runKubectl('wait', '--for=condition=Established', 'crd', '--all', '--timeout=60s');
+  return { ...cluster, operatorKubeconfig: createOperatorKubeconfig(name, 'openstack-operator') };
 }
 
 /** With all that it has; nothing happens where there is none. */
@@ -58,13 +61,13 @@ export function stopRealCluster(name: string): void {
 }
 
 /** With the rights of the operator's account in this namespace. A path. */
-export function accountKubeconfig(cluster: string, namespace: string): string {
+export function createOperatorKubeconfig(cluster: string, namespace: string): string {
   const groups = ['system:serviceaccounts', `system:serviceaccounts:${namespace}`, 'system:authenticated'];
-  return userKubeconfig(cluster, `system:serviceaccount:${namespace}:openstack-operator`, ...groups);
+  return createUserKubeconfig(cluster, `system:serviceaccount:${namespace}:openstack-operator`, ...groups);
 }
 
 /** With the rights that this user is given, and no others. A path. */
-export function userKubeconfig(cluster: string, user: string, ...groups: readonly string[]): string {
+export function createUserKubeconfig(cluster: string, user: string, ...groups: readonly string[]): string {
   const printed = run('bash', 'cluster/user-kubeconfig.sh', '--name', cluster, user, ...groups).trim();
   return printed.split('\n').at(-1) ?? '';
 }

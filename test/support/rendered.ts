@@ -4,7 +4,7 @@ import type { V1Container, V1PodSpec } from '@kubernetes/client-node';
 import { parse } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { isReady, namespace, testCloud } from './cloud.ts';
+import { isReady, namespace, createTestCluster } from './cloud.ts';
 
 interface Sample {
   readonly kind: string;
@@ -13,8 +13,8 @@ interface Sample {
 }
 
 /** What the operator makes of the samples. */
-export interface Rendered {
-  readonly makers: readonly KubeObject[];
+export interface RenderedSamples {
+  readonly workloads: readonly KubeObject[];
   /** By the name of what makes it. */
   readonly pods: readonly (readonly [string, V1PodSpec])[];
   /** Secret → key → text. */
@@ -22,53 +22,55 @@ export interface Rendered {
 }
 
 /** Every Pod that the samples of the kinds alone are made of, and what it may read. */
-export async function rendered(): Promise<Rendered> {
-  const cloud = await testCloud();
-  const operator = await cloud.start();
+export async function renderSamples(): Promise<RenderedSamples> {
+  const cluster = await createTestCluster();
+  const operator = await cluster.start();
   const files = (await readdir('samples')).filter((file) => !/^(controlplane-.*|kustomization)\.yaml$/.test(file));
   const resources = await Promise.all(
     files.map(async (file) => parse(await readFile(join('samples', file), 'utf8')) as Sample),
   );
-  const alone = kinds.map(({ type }) => type.kind).filter((kind) => kind !== 'OpenStackControlPlane');
-  const missing = alone.filter((kind) => !resources.some((resource) => resource.kind === kind));
+  const standaloneKinds = kinds.map(({ type }) => type.kind).filter((kind) => kind !== 'OpenStackControlPlane');
+  const missing = standaloneKinds.filter((kind) => !resources.some((resource) => resource.kind === kind));
   if (missing.length > 0) throw new Error(`samples/ has none of ${missing.join(', ')}`);
   // A Job that has ended before the broker spoke TLS would be compared with files that it never read.
   const broker = resources.filter(({ kind }) => kind === 'RabbitMQ');
-  for (const { kind, metadata, spec } of broker) await cloud.apply(kind, metadata.name, spec);
-  await cloud.clock.until(() => broker.every(({ kind, metadata }) => isReady(cloud.cr(kind, metadata.name))));
-  for (const { kind, metadata, spec } of resources) await cloud.apply(kind, metadata.name, spec);
-  const isUp = () => resources.every(({ kind, metadata }) => isReady(cloud.cr(kind, metadata.name)));
-  if (!(await cloud.clock.until(isUp, 1_200_000))) {
-    const waiting = resources.filter(({ kind, metadata }) => !isReady(cloud.cr(kind, metadata.name)));
-    const said = waiting.map(({ kind, metadata }) => [kind, cloud.cr(kind, metadata.name)?.['status']]);
-    throw new Error(`never Ready: ${JSON.stringify(said, undefined, 1)}`);
+  for (const { kind, metadata, spec } of broker) await cluster.apply(kind, metadata.name, spec);
+  await cluster.clock.advanceUntil(() =>
+    broker.every(({ kind, metadata }) => isReady(cluster.cr(kind, metadata.name))),
+  );
+  for (const { kind, metadata, spec } of resources) await cluster.apply(kind, metadata.name, spec);
+  const areReady = () => resources.every(({ kind, metadata }) => isReady(cluster.cr(kind, metadata.name)));
+  if (!(await cluster.clock.advanceUntil(areReady, 1_200_000))) {
+    const waiting = resources.filter(({ kind, metadata }) => !isReady(cluster.cr(kind, metadata.name)));
+    const statuses = waiting.map(({ kind, metadata }) => [kind, cluster.cr(kind, metadata.name)?.['status']]);
+    throw new Error(`never Ready: ${JSON.stringify(statuses, undefined, 1)}`);
   }
   // So that Neutron puts its networks back, by a Job that no new cloud has.
-  await cloud.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-ovn-nb-db-0' });
-  await cloud.admin.delete(Builtin.Pod, { namespace, name: 'ovn-nb-db-0' });
-  const isBack = () => cloud.get(Builtin.Job, 'neutron-ovn-sync') !== undefined && isUp();
-  if (!(await cloud.clock.until(isBack, 600_000))) throw new Error('OVN never has its networks again');
-  const makers = await Promise.all(
-    [Builtin.Deployment, Builtin.StatefulSet, Builtin.Job].map(async (type) => (await cloud.admin.list(type)).items),
+  await cluster.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-ovn-nb-db-0' });
+  await cluster.admin.delete(Builtin.Pod, { namespace, name: 'ovn-nb-db-0' });
+  const isResynced = () => cluster.get(Builtin.Job, 'neutron-ovn-sync') !== undefined && areReady();
+  if (!(await cluster.clock.advanceUntil(isResynced, 600_000))) throw new Error('OVN never has its networks again');
+  const workloads = await Promise.all(
+    [Builtin.Deployment, Builtin.StatefulSet, Builtin.Job].map(async (type) => (await cluster.admin.list(type)).items),
   );
-  const secrets = (await cloud.admin.list(Builtin.Secret)).items.map(({ metadata, ...rest }) => {
+  const secrets = (await cluster.admin.list(Builtin.Secret)).items.map(({ metadata, ...rest }) => {
     const data = Object.entries((rest['data'] ?? {}) as Record<string, string>);
     return [metadata.name, Object.fromEntries(data.map(([key, value]) => [key, atob(value)]))] as const;
   });
   operator.kill();
-  cloud.world.stop();
-  const pods = makers.flat().map((maker) => {
-    const { template } = maker['spec'] as { template: { spec: V1PodSpec } };
-    return [`${maker.kind}/${maker.metadata.name}`, template.spec] as const;
+  cluster.world.stop();
+  const pods = workloads.flat().map((workload) => {
+    const { template } = workload['spec'] as { template: { spec: V1PodSpec } };
+    return [`${workload.kind}/${workload.metadata.name}`, template.spec] as const;
   });
-  return { makers: makers.flat(), pods, secrets: new Map(secrets) };
+  return { workloads: workloads.flat(), pods, secrets: new Map(secrets) };
 }
 
 /** Path → text of every file that a container has of Secrets; a whole Secret is a directory besides. */
-export function filesOf(
+export function mountedSecretFiles(
   container: V1Container,
   { volumes = [] }: V1PodSpec,
-  { secrets }: Rendered,
+  { secrets }: RenderedSamples,
 ): Map<string, string> {
   const files = (container.volumeMounts ?? []).flatMap(({ name, mountPath, subPath }): [string, string][] => {
     const secret = volumes.find((volume) => volume.name === name)?.secret?.secretName;
@@ -84,7 +86,7 @@ export function filesOf(
 }
 
 /** What uwsgi is told to load, as `module:application`. */
-export function applicationsOf({ secrets }: Rendered): string[] {
+export function listWsgiApplications({ secrets }: RenderedSamples): string[] {
   const texts = [...secrets.values()].flatMap((data) => Object.values(data));
   return texts.flatMap((text) => [...text.matchAll(/^module = (\S+)$/gm)].map(([, application = '']) => application));
 }

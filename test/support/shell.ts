@@ -4,24 +4,25 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /** Shell scripts of Pods as they are, in a folder of their own, with programs that note how they were called. */
-export class Shell {
+export class ShellScriptRunner {
   readonly folder = mkdtempSync(join(tmpdir(), 'shell-'));
 
   /** Program → what it does besides, in shell; `$STATE` is the folder. */
-  constructor(programs: Readonly<Record<string, string>>) {
-    for (const [name, does] of Object.entries(programs)) this.program(name, does);
+  constructor(stubs: Readonly<Record<string, string>>) {
+    for (const [name, body] of Object.entries(stubs)) this.addStub(name, body);
   }
 
-  program(name: string, does: string): void {
+  addStub(name: string, body: string): void {
     const path = this.path(name);
-    writeFileSync(path, `#!/bin/sh\nset -eu\necho "${name} $*" >>"$STATE/calls"\n${does}\n`);
+    writeFileSync(path, `#!/bin/sh\nset -eu\necho "${name} $*" >>"$STATE/calls"\n${body}\n`);
     chmodSync(path, 0o755);
   }
 
   /** What the script ended with and said. `place`: path in the container → name in the folder. */
-  run(script: string, place: Readonly<Record<string, string>> = {}, env: Readonly<Record<string, string>> = {}) {
+  run(script: string, pathMap: Readonly<Record<string, string>> = {}, env: Readonly<Record<string, string>> = {}) {
     let text = script;
-    for (const [there, here] of Object.entries(place)) text = text.replaceAll(there, this.path(here));
+    for (const [containerPath, localName] of Object.entries(pathMap))
+      text = text.replaceAll(containerPath, this.path(localName));
     const { status, stdout } = spawnSync('sh', ['-ec', text], {
       env: { PATH: `${this.folder}:${process.env['PATH']}`, STATE: this.folder, ...env },
       encoding: 'utf8',
@@ -52,7 +53,7 @@ export class Shell {
     return this.read(name).split('\n').slice(0, -1);
   }
 
-  end(): void {
+  dispose(): void {
     rmSync(this.folder, { recursive: true });
   }
 }

@@ -1,132 +1,214 @@
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import { fact, type Facts, type Lifecycle, type Progress } from '../../src/machines/engine/machine/facts.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import {
+  createStepStatus,
+  type MachineInput,
+  type LifecyclePhase,
+  type StepProgress,
+} from '../../src/machines/engine/machine/facts.ts';
 
 /**
  * One hand-written expectation: the machine is stored in `at`; every step up to and including `upTo` is done ('' is
  * none); `but` says otherwise of one step. It comes to rest in `rests`.
  */
-export interface Row {
-  readonly at: string;
-  readonly upTo: string;
-  readonly but?: readonly [step: string, is: Progress];
+export interface TransitionTableRow {
+  readonly storedState: string;
+  readonly doneUpTo: string;
+  readonly override?: readonly [step: string, is: StepProgress];
   /** What has been done does not work. */
-  readonly ill?: true;
-  readonly lifecycle?: Lifecycle;
+  readonly isUnhealthy?: true;
+  readonly lifecycle?: LifecyclePhase;
   /** The deletion steps that are done, in order. */
-  readonly gone?: string;
-  readonly rests: string;
+  readonly deletionDoneUpTo?: string;
+  readonly expectedState: string;
   /** How many arrows lead there. */
-  readonly arrows?: number;
+  readonly transitionCount?: number;
 }
 
-const deletion = ['Unreferenced', 'Stopped', 'CleanedUp', 'Removed'];
+const deletionStepNames = ['Unreferenced', 'Stopped', 'CleanedUp', 'Removed'];
 
-export function factsFor(kind: Kind, row: Omit<Row, 'at' | 'rests'>): Facts {
-  const reached = (names: readonly string[], last: string) =>
+export function machineInputForRow(
+  kind: KindDefinition,
+  row: Omit<TransitionTableRow, 'storedState' | 'expectedState'>,
+): MachineInput {
+  const statusesUpTo = (names: readonly string[], last: string) =>
     Object.fromEntries(
       names.map((name, index) => [
         name,
-        row.but?.[0] === name ? fact(row.but[1]) : fact(index <= names.indexOf(last) ? 'done' : 'todo'),
+        row.override?.[0] === name
+          ? createStepStatus(row.override[1])
+          : createStepStatus(index <= names.indexOf(last) ? 'done' : 'todo'),
       ]),
     );
-  const steps = reached(kind.stepNames, row.upTo);
+  const steps = statusesUpTo(kind.stepNames, row.doneUpTo);
   const first = steps[kind.stepNames[0] ?? ''];
   return {
     lifecycle: row.lifecycle ?? 'live',
     steps:
-      row.ill === true && first !== undefined
+      row.isUnhealthy === true && first !== undefined
         ? { ...steps, [kind.stepNames[0] ?? '']: { ...first, healthy: false } }
         : steps,
-    deletion: reached(deletion, row.gone ?? '') as Facts['deletion'],
+    deletion: statusesUpTo(deletionStepNames, row.deletionDoneUpTo ?? '') as MachineInput['deletion'],
   };
 }
 
 /** Deletion and pausing are the same for every kind: written once, by hand, for one whose last step is `last`. */
-export function lifecycleRows(states: readonly string[], last: string): Row[] {
-  const reached = (at: string) => (at === 'Ready' ? last : at);
+export function pauseAndDeletionRows(states: readonly string[], last: string): TransitionTableRow[] {
+  const lastDoneStep = (storedState: string) => (storedState === 'Ready' ? last : storedState);
   return [
-    ...states.map((at): Row => ({
-      at,
-      upTo: reached(at),
+    ...states.map((storedState): TransitionTableRow => ({
+      storedState,
+      doneUpTo: lastDoneStep(storedState),
       lifecycle: 'deleting',
-      rests: 'Deleting.Requested',
-      arrows: 1,
+      expectedState: 'Deleting.Requested',
+      transitionCount: 1,
     })),
-    ...states.map((at): Row => ({ at, upTo: reached(at), lifecycle: 'paused', rests: 'Paused', arrows: 1 })),
-    { at: 'Paused', upTo: '', lifecycle: 'paused', rests: 'Paused' },
-    { at: 'Paused', upTo: '', rests: 'Pending' },
-    { at: 'Paused', upTo: last, rests: 'Ready' },
-    { at: 'Paused', upTo: last, lifecycle: 'deleting', rests: 'Deleting.Requested' },
-    { at: 'Deleting.Requested', upTo: last, lifecycle: 'deleting', rests: 'Deleting.Requested' },
-    { at: 'Deleting.Requested', upTo: '', lifecycle: 'deleting', gone: 'Unreferenced', rests: 'Deleting.Unreferenced' },
+    ...states.map((storedState): TransitionTableRow => ({
+      storedState,
+      doneUpTo: lastDoneStep(storedState),
+      lifecycle: 'paused',
+      expectedState: 'Paused',
+      transitionCount: 1,
+    })),
+    { storedState: 'Paused', doneUpTo: '', lifecycle: 'paused', expectedState: 'Paused' },
+    { storedState: 'Paused', doneUpTo: '', expectedState: 'Pending' },
+    { storedState: 'Paused', doneUpTo: last, expectedState: 'Ready' },
+    { storedState: 'Paused', doneUpTo: last, lifecycle: 'deleting', expectedState: 'Deleting.Requested' },
+    { storedState: 'Deleting.Requested', doneUpTo: last, lifecycle: 'deleting', expectedState: 'Deleting.Requested' },
     {
-      at: 'Deleting.Unreferenced',
-      upTo: '',
+      storedState: 'Deleting.Requested',
+      doneUpTo: '',
       lifecycle: 'deleting',
-      gone: 'Unreferenced',
-      rests: 'Deleting.Unreferenced',
+      deletionDoneUpTo: 'Unreferenced',
+      expectedState: 'Deleting.Unreferenced',
     },
-    { at: 'Deleting.Unreferenced', upTo: '', lifecycle: 'deleting', gone: 'Stopped', rests: 'Deleting.Stopped' },
-    { at: 'Deleting.Stopped', upTo: '', lifecycle: 'deleting', gone: 'Stopped', rests: 'Deleting.Stopped' },
-    { at: 'Deleting.Stopped', upTo: '', lifecycle: 'deleting', gone: 'CleanedUp', rests: 'Deleting.CleanedUp' },
-    { at: 'Deleting.CleanedUp', upTo: '', lifecycle: 'deleting', gone: 'CleanedUp', rests: 'Deleting.CleanedUp' },
-    { at: 'Deleting.CleanedUp', upTo: '', lifecycle: 'deleting', gone: 'Removed', rests: 'Deleting.Removed' },
-    { at: 'Deleting.Removed', upTo: '', lifecycle: 'deleting', gone: 'Removed', rests: 'Deleting.Removed' },
+    {
+      storedState: 'Deleting.Unreferenced',
+      doneUpTo: '',
+      lifecycle: 'deleting',
+      deletionDoneUpTo: 'Unreferenced',
+      expectedState: 'Deleting.Unreferenced',
+    },
+    {
+      storedState: 'Deleting.Unreferenced',
+      doneUpTo: '',
+      lifecycle: 'deleting',
+      deletionDoneUpTo: 'Stopped',
+      expectedState: 'Deleting.Stopped',
+    },
+    {
+      storedState: 'Deleting.Stopped',
+      doneUpTo: '',
+      lifecycle: 'deleting',
+      deletionDoneUpTo: 'Stopped',
+      expectedState: 'Deleting.Stopped',
+    },
+    {
+      storedState: 'Deleting.Stopped',
+      doneUpTo: '',
+      lifecycle: 'deleting',
+      deletionDoneUpTo: 'CleanedUp',
+      expectedState: 'Deleting.CleanedUp',
+    },
+    {
+      storedState: 'Deleting.CleanedUp',
+      doneUpTo: '',
+      lifecycle: 'deleting',
+      deletionDoneUpTo: 'CleanedUp',
+      expectedState: 'Deleting.CleanedUp',
+    },
+    {
+      storedState: 'Deleting.CleanedUp',
+      doneUpTo: '',
+      lifecycle: 'deleting',
+      deletionDoneUpTo: 'Removed',
+      expectedState: 'Deleting.Removed',
+    },
+    {
+      storedState: 'Deleting.Removed',
+      doneUpTo: '',
+      lifecycle: 'deleting',
+      deletionDoneUpTo: 'Removed',
+      expectedState: 'Deleting.Removed',
+    },
     // Somebody refers to it again, or something comes back: it goes back as far as that.
-    { at: 'Deleting.Unreferenced', upTo: '', lifecycle: 'deleting', gone: '', rests: 'Deleting.Requested' },
     {
-      at: 'Deleting.Stopped',
-      upTo: '',
+      storedState: 'Deleting.Unreferenced',
+      doneUpTo: '',
       lifecycle: 'deleting',
-      gone: 'Stopped',
-      but: ['Unreferenced', 'blocked'],
-      rests: 'Deleting.Requested',
-    },
-    { at: 'Deleting.Stopped', upTo: '', lifecycle: 'deleting', gone: 'Unreferenced', rests: 'Deleting.Unreferenced' },
-    {
-      at: 'Deleting.CleanedUp',
-      upTo: '',
-      lifecycle: 'deleting',
-      gone: 'CleanedUp',
-      but: ['Unreferenced', 'blocked'],
-      rests: 'Deleting.Requested',
+      deletionDoneUpTo: '',
+      expectedState: 'Deleting.Requested',
     },
     {
-      at: 'Deleting.CleanedUp',
-      upTo: '',
+      storedState: 'Deleting.Stopped',
+      doneUpTo: '',
       lifecycle: 'deleting',
-      gone: 'CleanedUp',
-      but: ['Stopped', 'working'],
-      rests: 'Deleting.Unreferenced',
-    },
-    { at: 'Deleting.CleanedUp', upTo: '', lifecycle: 'deleting', gone: 'Stopped', rests: 'Deleting.Stopped' },
-    {
-      at: 'Deleting.Removed',
-      upTo: '',
-      lifecycle: 'deleting',
-      gone: 'Removed',
-      but: ['Unreferenced', 'blocked'],
-      rests: 'Deleting.Requested',
+      deletionDoneUpTo: 'Stopped',
+      override: ['Unreferenced', 'blocked'],
+      expectedState: 'Deleting.Requested',
     },
     {
-      at: 'Deleting.Removed',
-      upTo: '',
+      storedState: 'Deleting.Stopped',
+      doneUpTo: '',
       lifecycle: 'deleting',
-      gone: 'Removed',
-      but: ['Stopped', 'working'],
-      rests: 'Deleting.Unreferenced',
+      deletionDoneUpTo: 'Unreferenced',
+      expectedState: 'Deleting.Unreferenced',
     },
     {
-      at: 'Deleting.Removed',
-      upTo: '',
+      storedState: 'Deleting.CleanedUp',
+      doneUpTo: '',
       lifecycle: 'deleting',
-      gone: 'Removed',
-      but: ['CleanedUp', 'failed'],
-      rests: 'Deleting.Stopped',
+      deletionDoneUpTo: 'CleanedUp',
+      override: ['Unreferenced', 'blocked'],
+      expectedState: 'Deleting.Requested',
     },
-    { at: 'Deleting.Removed', upTo: '', lifecycle: 'deleting', gone: 'CleanedUp', rests: 'Deleting.CleanedUp' },
+    {
+      storedState: 'Deleting.CleanedUp',
+      doneUpTo: '',
+      lifecycle: 'deleting',
+      deletionDoneUpTo: 'CleanedUp',
+      override: ['Stopped', 'working'],
+      expectedState: 'Deleting.Unreferenced',
+    },
+    {
+      storedState: 'Deleting.CleanedUp',
+      doneUpTo: '',
+      lifecycle: 'deleting',
+      deletionDoneUpTo: 'Stopped',
+      expectedState: 'Deleting.Stopped',
+    },
+    {
+      storedState: 'Deleting.Removed',
+      doneUpTo: '',
+      lifecycle: 'deleting',
+      deletionDoneUpTo: 'Removed',
+      override: ['Unreferenced', 'blocked'],
+      expectedState: 'Deleting.Requested',
+    },
+    {
+      storedState: 'Deleting.Removed',
+      doneUpTo: '',
+      lifecycle: 'deleting',
+      deletionDoneUpTo: 'Removed',
+      override: ['Stopped', 'working'],
+      expectedState: 'Deleting.Unreferenced',
+    },
+    {
+      storedState: 'Deleting.Removed',
+      doneUpTo: '',
+      lifecycle: 'deleting',
+      deletionDoneUpTo: 'Removed',
+      override: ['CleanedUp', 'failed'],
+      expectedState: 'Deleting.Stopped',
+    },
+    {
+      storedState: 'Deleting.Removed',
+      doneUpTo: '',
+      lifecycle: 'deleting',
+      deletionDoneUpTo: 'CleanedUp',
+      expectedState: 'Deleting.CleanedUp',
+    },
     // A status of another life, on a resource that is not being deleted.
-    { at: 'Deleting.Requested', upTo: '', rests: 'Pending' },
-    { at: 'Deleting.Removed', upTo: last, rests: 'Ready' },
+    { storedState: 'Deleting.Requested', doneUpTo: '', expectedState: 'Pending' },
+    { storedState: 'Deleting.Removed', doneUpTo: last, expectedState: 'Ready' },
   ];
 }

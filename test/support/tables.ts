@@ -1,174 +1,313 @@
-import { lifecycleRows, type Row } from './table.ts';
+import { pauseAndDeletionRows, type TransitionTableRow } from './table.ts';
 
 /** One arrow back for each step that is lost: step → where it comes to rest. */
-function lost(at: string, upTo: string, rests: Readonly<Record<string, string>>): Row[] {
-  return Object.entries(rests).map(([step, to]) => ({ at, upTo, but: [step, 'lost'], rests: to, arrows: 1 }));
+function lostStepRows(
+  storedState: string,
+  doneUpTo: string,
+  expectedStates: Readonly<Record<string, string>>,
+): TransitionTableRow[] {
+  return Object.entries(expectedStates).map(([step, to]) => ({
+    storedState,
+    doneUpTo,
+    override: [step, 'lost'],
+    expectedState: to,
+    transitionCount: 1,
+  }));
 }
 
 /**
  * Steps in their order, and nothing else: it rests before the first that is not done, whatever is done after it, and goes
  * back to before one that is lost.
  */
-function inOrder(...steps: readonly [string, ...string[]]): Row[] {
+function sequentialStepRows(...steps: readonly [string, ...string[]]): TransitionTableRow[] {
   const states = ['Pending', ...steps];
-  const before = (step: string): string => states[states.indexOf(step) - 1] ?? '';
+  const stateBefore = (step: string): string => states[states.indexOf(step) - 1] ?? '';
   const last = steps.at(-1) ?? '';
-  const back = (at: string, upTo: string): Row[] =>
-    lost(at, upTo, Object.fromEntries(steps.slice(0, steps.indexOf(upTo) + 1).map((step) => [step, before(step)])));
+  const regressionRows = (storedState: string, doneUpTo: string): TransitionTableRow[] =>
+    lostStepRows(
+      storedState,
+      doneUpTo,
+      Object.fromEntries(steps.slice(0, steps.indexOf(doneUpTo) + 1).map((step) => [step, stateBefore(step)])),
+    );
   return [
-    { at: 'Pending', upTo: '', rests: 'Pending' },
-    { at: 'Pending', upTo: last, rests: 'Ready' },
-    ...steps.flatMap((step): Row[] => [
-      { at: before(step), upTo: before(step), but: [step, 'working'], rests: before(step) },
-      { at: before(step), upTo: before(step), but: [step, 'failed'], rests: before(step) },
-      { at: before(step), upTo: step, rests: step === last ? 'Ready' : step },
-      ...back(step, step),
+    { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
+    { storedState: 'Pending', doneUpTo: last, expectedState: 'Ready' },
+    ...steps.flatMap((step): TransitionTableRow[] => [
+      {
+        storedState: stateBefore(step),
+        doneUpTo: stateBefore(step),
+        override: [step, 'working'],
+        expectedState: stateBefore(step),
+      },
+      {
+        storedState: stateBefore(step),
+        doneUpTo: stateBefore(step),
+        override: [step, 'failed'],
+        expectedState: stateBefore(step),
+      },
+      { storedState: stateBefore(step), doneUpTo: step, expectedState: step === last ? 'Ready' : step },
+      ...regressionRows(step, step),
     ]),
-    { at: last, upTo: last, rests: 'Ready' },
-    { at: 'Ready', upTo: last, rests: 'Ready' },
-    ...back('Ready', last),
-    ...lifecycleRows([...states, 'Ready'], last),
+    { storedState: last, doneUpTo: last, expectedState: 'Ready' },
+    { storedState: 'Ready', doneUpTo: last, expectedState: 'Ready' },
+    ...regressionRows('Ready', last),
+    ...pauseAndDeletionRows([...states, 'Ready'], last),
   ];
 }
 
 /** A workload and nothing else. */
-const oneStep: readonly Row[] = [
-  { at: 'Pending', upTo: '', rests: 'Pending' },
-  { at: 'Pending', upTo: '', but: ['Deployed', 'working'], rests: 'Pending' },
-  { at: 'Pending', upTo: '', but: ['Deployed', 'failed'], rests: 'Pending' },
-  { at: 'Pending', upTo: 'Deployed', rests: 'Ready' },
-  { at: 'Deployed', upTo: 'Deployed', rests: 'Ready' },
-  { at: 'Deployed', upTo: '', rests: 'Pending', arrows: 1 },
-  { at: 'Ready', upTo: 'Deployed', rests: 'Ready' },
-  { at: 'Ready', upTo: '', but: ['Deployed', 'lost'], rests: 'Pending', arrows: 1 },
-  ...lifecycleRows(['Pending', 'Deployed', 'Ready'], 'Deployed'),
+const workloadOnlyRows: readonly TransitionTableRow[] = [
+  { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: '', override: ['Deployed', 'working'], expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: '', override: ['Deployed', 'failed'], expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: 'Deployed', expectedState: 'Ready' },
+  { storedState: 'Deployed', doneUpTo: 'Deployed', expectedState: 'Ready' },
+  { storedState: 'Deployed', doneUpTo: '', expectedState: 'Pending', transitionCount: 1 },
+  { storedState: 'Ready', doneUpTo: 'Deployed', expectedState: 'Ready' },
+  { storedState: 'Ready', doneUpTo: '', override: ['Deployed', 'lost'], expectedState: 'Pending', transitionCount: 1 },
+  ...pauseAndDeletionRows(['Pending', 'Deployed', 'Ready'], 'Deployed'),
 ];
 
 /** A server with its secrets. */
-const twoSteps: readonly Row[] = [
-  { at: 'Pending', upTo: '', rests: 'Pending' },
-  { at: 'Pending', upTo: '', but: ['SecretsReady', 'failed'], rests: 'Pending' },
-  { at: 'Pending', upTo: 'SecretsReady', rests: 'SecretsReady' },
-  { at: 'Pending', upTo: 'Deployed', rests: 'Ready' },
-  { at: 'SecretsReady', upTo: 'SecretsReady', rests: 'SecretsReady' },
-  { at: 'SecretsReady', upTo: 'SecretsReady', but: ['Deployed', 'blocked'], rests: 'SecretsReady' },
-  { at: 'SecretsReady', upTo: '', rests: 'Pending' },
-  { at: 'SecretsReady', upTo: 'Deployed', rests: 'Ready' },
-  { at: 'Deployed', upTo: 'Deployed', rests: 'Ready' },
-  { at: 'Deployed', upTo: 'Deployed', but: ['SecretsReady', 'lost'], rests: 'Pending', arrows: 1 },
-  { at: 'Deployed', upTo: 'SecretsReady', rests: 'SecretsReady', arrows: 1 },
-  { at: 'Ready', upTo: 'Deployed', rests: 'Ready' },
-  { at: 'Ready', upTo: 'Deployed', but: ['SecretsReady', 'lost'], rests: 'Pending', arrows: 1 },
-  { at: 'Ready', upTo: 'Deployed', but: ['Deployed', 'failed'], rests: 'SecretsReady', arrows: 1 },
-  ...lifecycleRows(['Pending', 'SecretsReady', 'Deployed', 'Ready'], 'Deployed'),
+const serverRows: readonly TransitionTableRow[] = [
+  { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: '', override: ['SecretsReady', 'failed'], expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: 'SecretsReady', expectedState: 'SecretsReady' },
+  { storedState: 'Pending', doneUpTo: 'Deployed', expectedState: 'Ready' },
+  { storedState: 'SecretsReady', doneUpTo: 'SecretsReady', expectedState: 'SecretsReady' },
+  {
+    storedState: 'SecretsReady',
+    doneUpTo: 'SecretsReady',
+    override: ['Deployed', 'blocked'],
+    expectedState: 'SecretsReady',
+  },
+  { storedState: 'SecretsReady', doneUpTo: '', expectedState: 'Pending' },
+  { storedState: 'SecretsReady', doneUpTo: 'Deployed', expectedState: 'Ready' },
+  { storedState: 'Deployed', doneUpTo: 'Deployed', expectedState: 'Ready' },
+  {
+    storedState: 'Deployed',
+    doneUpTo: 'Deployed',
+    override: ['SecretsReady', 'lost'],
+    expectedState: 'Pending',
+    transitionCount: 1,
+  },
+  { storedState: 'Deployed', doneUpTo: 'SecretsReady', expectedState: 'SecretsReady', transitionCount: 1 },
+  { storedState: 'Ready', doneUpTo: 'Deployed', expectedState: 'Ready' },
+  {
+    storedState: 'Ready',
+    doneUpTo: 'Deployed',
+    override: ['SecretsReady', 'lost'],
+    expectedState: 'Pending',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Ready',
+    doneUpTo: 'Deployed',
+    override: ['Deployed', 'failed'],
+    expectedState: 'SecretsReady',
+    transitionCount: 1,
+  },
+  ...pauseAndDeletionRows(['Pending', 'SecretsReady', 'Deployed', 'Ready'], 'Deployed'),
 ];
 
 /** A service with a database and an entry in the catalog. */
-const service: readonly Row[] = [
-  { at: 'Pending', upTo: '', rests: 'Pending' },
-  { at: 'Pending', upTo: '', but: ['SecretsReady', 'blocked'], rests: 'Pending' },
-  { at: 'Pending', upTo: 'SecretsReady', rests: 'SecretsReady' },
-  { at: 'Pending', upTo: 'DBSynced', rests: 'DBSynced' },
-  { at: 'Pending', upTo: 'Bootstrapped', rests: 'Ready' },
-  { at: 'SecretsReady', upTo: 'SecretsReady', rests: 'SecretsReady' },
-  { at: 'SecretsReady', upTo: 'SecretsReady', but: ['DBCreated', 'blocked'], rests: 'SecretsReady' },
-  { at: 'SecretsReady', upTo: 'DBCreated', rests: 'DBCreated' },
-  { at: 'SecretsReady', upTo: '', but: ['SecretsReady', 'lost'], rests: 'Pending' },
-  { at: 'DBCreated', upTo: 'DBCreated', but: ['DBSynced', 'working'], rests: 'DBCreated' },
-  { at: 'DBCreated', upTo: 'DBCreated', but: ['DBSynced', 'failed'], rests: 'DBCreated' },
-  { at: 'DBCreated', upTo: 'DBSynced', rests: 'DBSynced' },
-  { at: 'DBCreated', upTo: 'DBCreated', but: ['SecretsReady', 'lost'], rests: 'Pending' },
-  { at: 'DBCreated', upTo: 'SecretsReady', rests: 'SecretsReady' },
-  { at: 'DBSynced', upTo: 'DBSynced', rests: 'DBSynced' },
-  { at: 'DBSynced', upTo: 'Deployed', rests: 'Deployed' },
-  { at: 'DBSynced', upTo: 'DBSynced', but: ['SecretsReady', 'lost'], rests: 'Pending' },
-  { at: 'DBSynced', upTo: 'DBSynced', but: ['DBCreated', 'lost'], rests: 'SecretsReady' },
-  { at: 'DBSynced', upTo: 'DBCreated', but: ['DBSynced', 'lost'], rests: 'DBCreated' },
-  { at: 'Deployed', upTo: 'Deployed', rests: 'Deployed' },
-  { at: 'Deployed', upTo: 'Deployed', but: ['Bootstrapped', 'working'], rests: 'Deployed' },
-  { at: 'Deployed', upTo: 'Bootstrapped', rests: 'Ready' },
-  { at: 'Deployed', upTo: 'Deployed', but: ['SecretsReady', 'lost'], rests: 'Pending', arrows: 1 },
-  { at: 'Deployed', upTo: 'Deployed', but: ['DBCreated', 'failed'], rests: 'SecretsReady', arrows: 1 },
-  { at: 'Deployed', upTo: 'Deployed', but: ['DBSynced', 'lost'], rests: 'DBCreated', arrows: 1 },
-  { at: 'Deployed', upTo: 'Deployed', but: ['Deployed', 'todo'], rests: 'DBSynced', arrows: 1 },
-  { at: 'Bootstrapped', upTo: 'Bootstrapped', rests: 'Ready' },
-  { at: 'Bootstrapped', upTo: 'Bootstrapped', but: ['SecretsReady', 'lost'], rests: 'Pending', arrows: 1 },
-  { at: 'Bootstrapped', upTo: 'Bootstrapped', but: ['DBCreated', 'lost'], rests: 'SecretsReady', arrows: 1 },
-  { at: 'Bootstrapped', upTo: 'Bootstrapped', but: ['DBSynced', 'lost'], rests: 'DBCreated', arrows: 1 },
-  { at: 'Bootstrapped', upTo: 'Bootstrapped', but: ['Deployed', 'lost'], rests: 'DBSynced', arrows: 1 },
-  { at: 'Bootstrapped', upTo: 'Deployed', rests: 'Deployed', arrows: 1 },
-  { at: 'Ready', upTo: 'Bootstrapped', rests: 'Ready' },
-  { at: 'Ready', upTo: 'Bootstrapped', but: ['SecretsReady', 'lost'], rests: 'Pending', arrows: 1 },
-  { at: 'Ready', upTo: 'Bootstrapped', but: ['DBCreated', 'lost'], rests: 'SecretsReady', arrows: 1 },
-  { at: 'Ready', upTo: 'Bootstrapped', but: ['DBSynced', 'lost'], rests: 'DBCreated', arrows: 1 },
-  { at: 'Ready', upTo: 'Bootstrapped', but: ['Deployed', 'todo'], rests: 'DBSynced', arrows: 1 },
-  { at: 'Ready', upTo: 'Bootstrapped', but: ['Bootstrapped', 'lost'], rests: 'Deployed', arrows: 1 },
-  ...lifecycleRows(
+const serviceRows: readonly TransitionTableRow[] = [
+  { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: '', override: ['SecretsReady', 'blocked'], expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: 'SecretsReady', expectedState: 'SecretsReady' },
+  { storedState: 'Pending', doneUpTo: 'DBSynced', expectedState: 'DBSynced' },
+  { storedState: 'Pending', doneUpTo: 'Bootstrapped', expectedState: 'Ready' },
+  { storedState: 'SecretsReady', doneUpTo: 'SecretsReady', expectedState: 'SecretsReady' },
+  {
+    storedState: 'SecretsReady',
+    doneUpTo: 'SecretsReady',
+    override: ['DBCreated', 'blocked'],
+    expectedState: 'SecretsReady',
+  },
+  { storedState: 'SecretsReady', doneUpTo: 'DBCreated', expectedState: 'DBCreated' },
+  { storedState: 'SecretsReady', doneUpTo: '', override: ['SecretsReady', 'lost'], expectedState: 'Pending' },
+  { storedState: 'DBCreated', doneUpTo: 'DBCreated', override: ['DBSynced', 'working'], expectedState: 'DBCreated' },
+  { storedState: 'DBCreated', doneUpTo: 'DBCreated', override: ['DBSynced', 'failed'], expectedState: 'DBCreated' },
+  { storedState: 'DBCreated', doneUpTo: 'DBSynced', expectedState: 'DBSynced' },
+  { storedState: 'DBCreated', doneUpTo: 'DBCreated', override: ['SecretsReady', 'lost'], expectedState: 'Pending' },
+  { storedState: 'DBCreated', doneUpTo: 'SecretsReady', expectedState: 'SecretsReady' },
+  { storedState: 'DBSynced', doneUpTo: 'DBSynced', expectedState: 'DBSynced' },
+  { storedState: 'DBSynced', doneUpTo: 'Deployed', expectedState: 'Deployed' },
+  { storedState: 'DBSynced', doneUpTo: 'DBSynced', override: ['SecretsReady', 'lost'], expectedState: 'Pending' },
+  { storedState: 'DBSynced', doneUpTo: 'DBSynced', override: ['DBCreated', 'lost'], expectedState: 'SecretsReady' },
+  { storedState: 'DBSynced', doneUpTo: 'DBCreated', override: ['DBSynced', 'lost'], expectedState: 'DBCreated' },
+  { storedState: 'Deployed', doneUpTo: 'Deployed', expectedState: 'Deployed' },
+  { storedState: 'Deployed', doneUpTo: 'Deployed', override: ['Bootstrapped', 'working'], expectedState: 'Deployed' },
+  { storedState: 'Deployed', doneUpTo: 'Bootstrapped', expectedState: 'Ready' },
+  {
+    storedState: 'Deployed',
+    doneUpTo: 'Deployed',
+    override: ['SecretsReady', 'lost'],
+    expectedState: 'Pending',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Deployed',
+    doneUpTo: 'Deployed',
+    override: ['DBCreated', 'failed'],
+    expectedState: 'SecretsReady',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Deployed',
+    doneUpTo: 'Deployed',
+    override: ['DBSynced', 'lost'],
+    expectedState: 'DBCreated',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Deployed',
+    doneUpTo: 'Deployed',
+    override: ['Deployed', 'todo'],
+    expectedState: 'DBSynced',
+    transitionCount: 1,
+  },
+  { storedState: 'Bootstrapped', doneUpTo: 'Bootstrapped', expectedState: 'Ready' },
+  {
+    storedState: 'Bootstrapped',
+    doneUpTo: 'Bootstrapped',
+    override: ['SecretsReady', 'lost'],
+    expectedState: 'Pending',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Bootstrapped',
+    doneUpTo: 'Bootstrapped',
+    override: ['DBCreated', 'lost'],
+    expectedState: 'SecretsReady',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Bootstrapped',
+    doneUpTo: 'Bootstrapped',
+    override: ['DBSynced', 'lost'],
+    expectedState: 'DBCreated',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Bootstrapped',
+    doneUpTo: 'Bootstrapped',
+    override: ['Deployed', 'lost'],
+    expectedState: 'DBSynced',
+    transitionCount: 1,
+  },
+  { storedState: 'Bootstrapped', doneUpTo: 'Deployed', expectedState: 'Deployed', transitionCount: 1 },
+  { storedState: 'Ready', doneUpTo: 'Bootstrapped', expectedState: 'Ready' },
+  {
+    storedState: 'Ready',
+    doneUpTo: 'Bootstrapped',
+    override: ['SecretsReady', 'lost'],
+    expectedState: 'Pending',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Ready',
+    doneUpTo: 'Bootstrapped',
+    override: ['DBCreated', 'lost'],
+    expectedState: 'SecretsReady',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Ready',
+    doneUpTo: 'Bootstrapped',
+    override: ['DBSynced', 'lost'],
+    expectedState: 'DBCreated',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Ready',
+    doneUpTo: 'Bootstrapped',
+    override: ['Deployed', 'todo'],
+    expectedState: 'DBSynced',
+    transitionCount: 1,
+  },
+  {
+    storedState: 'Ready',
+    doneUpTo: 'Bootstrapped',
+    override: ['Bootstrapped', 'lost'],
+    expectedState: 'Deployed',
+    transitionCount: 1,
+  },
+  ...pauseAndDeletionRows(
     ['Pending', 'SecretsReady', 'DBCreated', 'DBSynced', 'Deployed', 'Bootstrapped', 'Ready'],
     'Bootstrapped',
   ),
 ];
 
 /** Three phases, and the way in. */
-const phases = inOrder('InfrastructureReady', 'IdentityReady', 'CoreServicesReady', 'PublicEndpointsReady');
+const controlPlaneRows = sequentialStepRows(
+  'InfrastructureReady',
+  'IdentityReady',
+  'CoreServicesReady',
+  'PublicEndpointsReady',
+);
 
 /** A service with a cell, and computes that come last. */
-const withComputes: readonly Row[] = [
-  { at: 'Pending', upTo: '', rests: 'Pending' },
-  { at: 'Pending', upTo: '', but: ['SecretsReady', 'blocked'], rests: 'Pending' },
-  { at: 'Pending', upTo: '', but: ['Bootstrapped', 'done'], rests: 'Pending' },
-  { at: 'Pending', upTo: 'SecretsReady', rests: 'SecretsReady' },
-  { at: 'Pending', upTo: 'ComputesReady', rests: 'Ready' },
-  { at: 'SecretsReady', upTo: 'SecretsReady', but: ['DBCreated', 'working'], rests: 'SecretsReady' },
-  { at: 'SecretsReady', upTo: 'DBCreated', rests: 'DBCreated' },
-  ...lost('SecretsReady', 'SecretsReady', { SecretsReady: 'Pending' }),
-  { at: 'DBCreated', upTo: 'DBCreated', but: ['DBSynced', 'failed'], rests: 'DBCreated' },
-  { at: 'DBCreated', upTo: 'DBSynced', rests: 'DBSynced' },
-  ...lost('DBCreated', 'DBCreated', { SecretsReady: 'Pending', DBCreated: 'SecretsReady' }),
-  { at: 'DBSynced', upTo: 'DBSynced', but: ['CellReady', 'working'], rests: 'DBSynced' },
-  { at: 'DBSynced', upTo: 'CellReady', rests: 'CellReady' },
-  ...lost('DBSynced', 'DBSynced', { SecretsReady: 'Pending', DBCreated: 'SecretsReady', DBSynced: 'DBCreated' }),
-  { at: 'CellReady', upTo: 'CellReady', but: ['Deployed', 'working'], rests: 'CellReady' },
+const novaRows: readonly TransitionTableRow[] = [
+  { storedState: 'Pending', doneUpTo: '', expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: '', override: ['SecretsReady', 'blocked'], expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: '', override: ['Bootstrapped', 'done'], expectedState: 'Pending' },
+  { storedState: 'Pending', doneUpTo: 'SecretsReady', expectedState: 'SecretsReady' },
+  { storedState: 'Pending', doneUpTo: 'ComputesReady', expectedState: 'Ready' },
+  {
+    storedState: 'SecretsReady',
+    doneUpTo: 'SecretsReady',
+    override: ['DBCreated', 'working'],
+    expectedState: 'SecretsReady',
+  },
+  { storedState: 'SecretsReady', doneUpTo: 'DBCreated', expectedState: 'DBCreated' },
+  ...lostStepRows('SecretsReady', 'SecretsReady', { SecretsReady: 'Pending' }),
+  { storedState: 'DBCreated', doneUpTo: 'DBCreated', override: ['DBSynced', 'failed'], expectedState: 'DBCreated' },
+  { storedState: 'DBCreated', doneUpTo: 'DBSynced', expectedState: 'DBSynced' },
+  ...lostStepRows('DBCreated', 'DBCreated', { SecretsReady: 'Pending', DBCreated: 'SecretsReady' }),
+  { storedState: 'DBSynced', doneUpTo: 'DBSynced', override: ['CellReady', 'working'], expectedState: 'DBSynced' },
+  { storedState: 'DBSynced', doneUpTo: 'CellReady', expectedState: 'CellReady' },
+  ...lostStepRows('DBSynced', 'DBSynced', {
+    SecretsReady: 'Pending',
+    DBCreated: 'SecretsReady',
+    DBSynced: 'DBCreated',
+  }),
+  { storedState: 'CellReady', doneUpTo: 'CellReady', override: ['Deployed', 'working'], expectedState: 'CellReady' },
   // The catalog entry is there before its turn: the workloads are what is waited for.
-  { at: 'CellReady', upTo: 'CellReady', but: ['Bootstrapped', 'done'], rests: 'CellReady' },
-  { at: 'CellReady', upTo: 'Deployed', rests: 'Deployed' },
-  ...lost('CellReady', 'CellReady', {
+  { storedState: 'CellReady', doneUpTo: 'CellReady', override: ['Bootstrapped', 'done'], expectedState: 'CellReady' },
+  { storedState: 'CellReady', doneUpTo: 'Deployed', expectedState: 'Deployed' },
+  ...lostStepRows('CellReady', 'CellReady', {
     SecretsReady: 'Pending',
     DBCreated: 'SecretsReady',
     DBSynced: 'DBCreated',
     CellReady: 'DBSynced',
   }),
-  { at: 'Deployed', upTo: 'Deployed', but: ['Bootstrapped', 'working'], rests: 'Deployed' },
-  { at: 'Deployed', upTo: 'Bootstrapped', rests: 'Bootstrapped' },
-  ...lost('Deployed', 'Deployed', {
-    SecretsReady: 'Pending',
-    DBCreated: 'SecretsReady',
-    DBSynced: 'DBCreated',
-    CellReady: 'DBSynced',
-    Deployed: 'CellReady',
-  }),
-  { at: 'Bootstrapped', upTo: 'Bootstrapped', but: ['ComputesReady', 'working'], rests: 'Bootstrapped' },
-  { at: 'Bootstrapped', upTo: 'ComputesReady', rests: 'Ready' },
-  ...lost('Bootstrapped', 'Bootstrapped', {
+  { storedState: 'Deployed', doneUpTo: 'Deployed', override: ['Bootstrapped', 'working'], expectedState: 'Deployed' },
+  { storedState: 'Deployed', doneUpTo: 'Bootstrapped', expectedState: 'Bootstrapped' },
+  ...lostStepRows('Deployed', 'Deployed', {
     SecretsReady: 'Pending',
     DBCreated: 'SecretsReady',
     DBSynced: 'DBCreated',
     CellReady: 'DBSynced',
     Deployed: 'CellReady',
-    Bootstrapped: 'Deployed',
   }),
-  { at: 'ComputesReady', upTo: 'ComputesReady', rests: 'Ready' },
-  ...lost('ComputesReady', 'ComputesReady', {
+  {
+    storedState: 'Bootstrapped',
+    doneUpTo: 'Bootstrapped',
+    override: ['ComputesReady', 'working'],
+    expectedState: 'Bootstrapped',
+  },
+  { storedState: 'Bootstrapped', doneUpTo: 'ComputesReady', expectedState: 'Ready' },
+  ...lostStepRows('Bootstrapped', 'Bootstrapped', {
     SecretsReady: 'Pending',
     DBCreated: 'SecretsReady',
     DBSynced: 'DBCreated',
     CellReady: 'DBSynced',
     Deployed: 'CellReady',
     Bootstrapped: 'Deployed',
-    ComputesReady: 'Bootstrapped',
   }),
-  { at: 'Ready', upTo: 'ComputesReady', rests: 'Ready' },
-  ...lost('Ready', 'ComputesReady', {
+  { storedState: 'ComputesReady', doneUpTo: 'ComputesReady', expectedState: 'Ready' },
+  ...lostStepRows('ComputesReady', 'ComputesReady', {
     SecretsReady: 'Pending',
     DBCreated: 'SecretsReady',
     DBSynced: 'DBCreated',
@@ -177,7 +316,17 @@ const withComputes: readonly Row[] = [
     Bootstrapped: 'Deployed',
     ComputesReady: 'Bootstrapped',
   }),
-  ...lifecycleRows(
+  { storedState: 'Ready', doneUpTo: 'ComputesReady', expectedState: 'Ready' },
+  ...lostStepRows('Ready', 'ComputesReady', {
+    SecretsReady: 'Pending',
+    DBCreated: 'SecretsReady',
+    DBSynced: 'DBCreated',
+    CellReady: 'DBSynced',
+    Deployed: 'CellReady',
+    Bootstrapped: 'Deployed',
+    ComputesReady: 'Bootstrapped',
+  }),
+  ...pauseAndDeletionRows(
     [
       'Pending',
       'SecretsReady',
@@ -194,15 +343,22 @@ const withComputes: readonly Row[] = [
 ];
 
 /** What was Ready and does not work goes everywhere that a Ready one goes, and back as soon as it is well. */
-function withDegraded(rows: readonly Row[], last: string): readonly Row[] {
-  const same = rows.filter(({ at, upTo, but }) => at === 'Ready' && (upTo !== last || but !== undefined));
-  const aside = rows.filter(({ at, lifecycle }) => at === 'Ready' && lifecycle !== undefined);
+function withDegraded(rows: readonly TransitionTableRow[], last: string): readonly TransitionTableRow[] {
+  const regressions = rows.filter(
+    ({ storedState, doneUpTo, override }) => storedState === 'Ready' && (doneUpTo !== last || override !== undefined),
+  );
+  const lifecycleChanges = rows.filter(
+    ({ storedState, lifecycle }) => storedState === 'Ready' && lifecycle !== undefined,
+  );
   return [
     ...rows,
-    { at: 'Ready', upTo: last, ill: true, rests: 'Degraded', arrows: 1 },
-    { at: 'Degraded', upTo: last, ill: true, rests: 'Degraded' },
-    { at: 'Degraded', upTo: last, rests: 'Ready', arrows: 1 },
-    ...[...new Set([...same, ...aside])].map((row): Row => ({ ...row, at: 'Degraded' })),
+    { storedState: 'Ready', doneUpTo: last, isUnhealthy: true, expectedState: 'Degraded', transitionCount: 1 },
+    { storedState: 'Degraded', doneUpTo: last, isUnhealthy: true, expectedState: 'Degraded' },
+    { storedState: 'Degraded', doneUpTo: last, expectedState: 'Ready', transitionCount: 1 },
+    ...[...new Set([...regressions, ...lifecycleChanges])].map((row): TransitionTableRow => ({
+      ...row,
+      storedState: 'Degraded',
+    })),
   ];
 }
 
@@ -210,12 +366,12 @@ function withDegraded(rows: readonly Row[], last: string): readonly Row[] {
  * What each machine does, written by hand and derived from nothing: names of its steps → rows. A kind whose steps are
  * those of another one rests where that rests, whatever its children are.
  */
-const byHand: Readonly<Record<string, readonly Row[]>> = {
-  Deployed: oneStep,
-  'Deployed NodesReady': inOrder('Deployed', 'NodesReady'),
-  'SecretsReady Deployed': twoSteps,
-  'SecretsReady DBCreated DBSynced Deployed Bootstrapped': service,
-  'SecretsReady DBCreated DBSynced OVNSynced Deployed Bootstrapped NodesReady': inOrder(
+const baseTables: Readonly<Record<string, readonly TransitionTableRow[]>> = {
+  Deployed: workloadOnlyRows,
+  'Deployed NodesReady': sequentialStepRows('Deployed', 'NodesReady'),
+  'SecretsReady Deployed': serverRows,
+  'SecretsReady DBCreated DBSynced Deployed Bootstrapped': serviceRows,
+  'SecretsReady DBCreated DBSynced OVNSynced Deployed Bootstrapped NodesReady': sequentialStepRows(
     'SecretsReady',
     'DBCreated',
     'DBSynced',
@@ -224,10 +380,10 @@ const byHand: Readonly<Record<string, readonly Row[]>> = {
     'Bootstrapped',
     'NodesReady',
   ),
-  'SecretsReady DBCreated DBSynced CellReady Deployed Bootstrapped ComputesReady': withComputes,
-  'InfrastructureReady IdentityReady CoreServicesReady PublicEndpointsReady': phases,
+  'SecretsReady DBCreated DBSynced CellReady Deployed Bootstrapped ComputesReady': novaRows,
+  'InfrastructureReady IdentityReady CoreServicesReady PublicEndpointsReady': controlPlaneRows,
 };
 
-export const tables: Readonly<Record<string, readonly Row[]>> = Object.fromEntries(
-  Object.entries(byHand).map(([steps, rows]) => [steps, withDegraded(rows, steps.split(' ').at(-1) ?? '')]),
+export const transitionTables: Readonly<Record<string, readonly TransitionTableRow[]>> = Object.fromEntries(
+  Object.entries(baseTables).map(([steps, rows]) => [steps, withDegraded(rows, steps.split(' ').at(-1) ?? '')]),
 );

@@ -1,80 +1,84 @@
 import { expect } from 'vitest';
-import { cliFor } from './cli.ts';
-import { keystoneStack, readyCloud, testCloud, type TestCloud } from './cloud.ts';
+import { createTestCli } from './cli.ts';
+import { keystoneStack, createReadyCluster, createTestCluster, type TestCluster } from './cloud.ts';
 import { LeaderElector } from '../../src/runtime/lease.ts';
-import type { Cli } from '../../src/cli/cli.ts';
-import { run } from '../../src/cli/run.ts';
+import type { CliEnvironment } from '../../src/cli/cli.ts';
+import { runCli } from '../../src/cli/run.ts';
 import { stableText } from './messages.ts';
 
 /** `kubectl openstack` before a simulated cluster, and what its last command has printed. */
 
-export let cloud: TestCloud;
-export let out: string;
-export let err: string;
-export let cli: Cli;
+export let cliTestCluster: TestCluster;
+export let capturedStdout: string;
+export let capturedStderr: string;
+export let cliUnderTest: CliEnvironment;
 
 /** Another cluster, and nothing said yet. */
-export async function openTerminal(options?: Parameters<typeof testCloud>[0]): Promise<void> {
-  connectTo(await testCloud(options));
+export async function resetCliFixture(options?: Parameters<typeof createTestCluster>[0]): Promise<void> {
+  connectTo(await createTestCluster(options));
 }
 
-function connectTo(next: TestCloud): void {
-  cloud = next;
-  [out, err] = ['', ''];
-  cli = cliFor({ client: cloud.admin, clock: cloud.clock }, (text) => void (out += text), {
-    connect: () => Promise.resolve({ client: cloud.admin, namespace: 'default' }),
-    complain: (text) => void (err += text),
-  });
+function connectTo(next: TestCluster): void {
+  cliTestCluster = next;
+  [capturedStdout, capturedStderr] = ['', ''];
+  cliUnderTest = createTestCli(
+    { client: cliTestCluster.admin, clock: cliTestCluster.clock },
+    (text) => void (capturedStdout += text),
+    {
+      connect: () => Promise.resolve({ client: cliTestCluster.admin, namespace: 'default' }),
+      printError: (text) => void (capturedStderr += text),
+    },
+  );
 }
 
-export function override(parts: Partial<Cli>): void {
-  cli = { ...cli, ...parts };
+export function overrideCliDependencies(overrides: Partial<CliEnvironment>): void {
+  cliUnderTest = { ...cliUnderTest, ...overrides };
 }
 
 /** Time passes only while the command waits for it. */
-export async function say(...args: string[]): Promise<number> {
-  [out, err] = ['', ''];
+export async function runCliCommand(...args: string[]): Promise<number> {
+  [capturedStdout, capturedStderr] = ['', ''];
   let code: number | undefined;
-  const ended = run(args, cli).then((ends) => (code = ends));
-  await cloud.clock.until(() => code !== undefined, 600_000);
-  return ended;
+  const exited = runCli(args, cliUnderTest).then((exitCode) => (code = exitCode));
+  await cliTestCluster.clock.advanceUntil(() => code !== undefined, 600_000);
+  return exited;
 }
 
 /** An operator with its Lease; ends when called. */
-export async function lead(): Promise<() => Promise<void>> {
-  const { clock, random } = cloud;
-  const operator = await cloud.start();
+export async function startLeadingOperator(): Promise<() => Promise<void>> {
+  const { clock, random } = cliTestCluster;
+  const operator = await cliTestCluster.start();
   const campaign = new AbortController();
   const ignore = (): void => {};
   const elector = new LeaderElector({
-    client: cloud.admin,
+    client: cliTestCluster.admin,
     clock,
     random,
     namespace: 'operator',
     name: 'openstack-operator',
     identity: 'test',
-    onGained: ignore,
-    onLost: ignore,
+    onStartedLeading: ignore,
+    onStoppedLeading: ignore,
     onError: ignore,
   });
-  const led = elector.run(campaign.signal);
+  const election = elector.run(campaign.signal);
   return async () => {
     campaign.abort();
-    let isOver = false;
-    void Promise.all([operator.stop(), led]).then(() => (isOver = true));
-    await clock.until(() => isOver, 60_000);
+    let hasStopped = false;
+    void Promise.all([operator.stop(), election]).then(() => (hasStopped = true));
+    await clock.advanceUntil(() => hasStopped, 60_000);
   };
 }
 
 /** Switches to a new cluster with a Ready Keystone and a leading operator. Returns a function that stops the operator. */
-export async function bringUp(): Promise<() => Promise<void>> {
-  connectTo(await readyCloud(keystoneStack));
-  const stop = await lead();
-  await cloud.clock.advance(0);
+export async function startCliFixtureWithKeystone(): Promise<() => Promise<void>> {
+  connectTo(await createReadyCluster(keystoneStack));
+  const stop = await startLeadingOperator();
+  await cliTestCluster.clock.advance(0);
   return stop;
 }
 
 /** Compares the output of the last command with the snapshot file of the calling test. */
-export function expectWording(): void {
-  expect(stableText(out + err)).toMatchSnapshot();
+export function expectOutputSnapshot(): void {
+  expect(stableText(capturedStdout + capturedStderr)).toMatchSnapshot();
 }

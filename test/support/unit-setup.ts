@@ -2,14 +2,14 @@
 import fc from 'fast-check';
 import { afterAll, afterEach, beforeEach, expect, vi } from 'vitest';
 import { firstSeed } from './tier.ts';
-import { watch } from './watchdog.ts';
+import { armWatchdog } from './watchdog.ts';
 
 fc.configureGlobal({ seed: firstSeed });
 
 const file = expect.getState().testPath ?? 'unknown file';
-watch(file);
-beforeEach(({ task }) => watch(task.fullName, task.timeout));
-afterEach(() => watch(file));
+armWatchdog(file);
+beforeEach(({ task }) => armWatchdog(task.fullName, task.timeout));
+afterEach(() => armWatchdog(file));
 
 // The next file runs in the same worker and shares every module with this one.
 afterAll(() => {

@@ -20,7 +20,7 @@ let heartbeat: Heartbeat;
  * Records what the process runs now. If the event loop is then blocked for `limitMs` milliseconds, the watchdog
  * prints `name` to standard error and kills the process, which fails the test run. The first call starts the thread.
  */
-export function watch(name: string, limitMs = DEFAULT_LIMIT_MS): void {
+export function armWatchdog(name: string, limitMs = DEFAULT_LIMIT_MS): void {
   heartbeat = { name, limitMs };
   if (thread === undefined) {
     thread = new Worker(import.meta.filename, { workerData: import.meta.filename, execArgv: [] });

@@ -2,20 +2,21 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { cache } from '../support/tools.ts';
+import { toolCacheDir } from '../support/tools.ts';
 
 const version = '11.12.0';
 const integrity = 'ZudVx73BwrMJfCFmSSJT84y6u5brEoV8DOItdHomNLz32uBjNrelm7mg95X7g+C6UoQH/W6mBLGDEDv73JdxBg==';
 
 /** Mermaid's own script, for one test: 60 MB of dependencies would be too much to ask of everybody. */
-export function mermaidScript(): string {
-  const kept = join(cache, 'mermaid');
-  const archive = join(kept, `mermaid-${version}.tgz`);
-  mkdirSync(kept, { recursive: true });
+export function loadMermaidBundle(): string {
+  const cacheFolder = join(toolCacheDir, 'mermaid');
+  const archive = join(cacheFolder, `mermaid-${version}.tgz`);
+  mkdirSync(cacheFolder, { recursive: true });
   if (!existsSync(archive))
-    execFileSync('npm', ['pack', `mermaid@${version}`, '--pack-destination', kept], { stdio: 'pipe' });
-  const found = createHash('sha512').update(readFileSync(archive)).digest('base64');
-  if (found !== integrity) throw new Error(`${archive} is not Mermaid ${version}: its SHA-512 is ${found}; remove it`);
-  const script = ['-xzOf', archive, 'package/dist/mermaid.min.js'];
-  return execFileSync('tar', script, { encoding: 'utf8', maxBuffer: 64 * 1024 * 1024 });
+    execFileSync('npm', ['pack', `mermaid@${version}`, '--pack-destination', cacheFolder], { stdio: 'pipe' });
+  const checksum = createHash('sha512').update(readFileSync(archive)).digest('base64');
+  if (checksum !== integrity)
+    throw new Error(`${archive} is not Mermaid ${version}: its SHA-512 is ${checksum}; remove it`);
+  const tarArgs = ['-xzOf', archive, 'package/dist/mermaid.min.js'];
+  return execFileSync('tar', tarArgs, { encoding: 'utf8', maxBuffer: 64 * 1024 * 1024 });
 }

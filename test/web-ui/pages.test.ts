@@ -1,12 +1,22 @@
 import { readFileSync } from 'node:fs';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { everything } from '../../src/web/access/access.ts';
-import { mermaidScript } from './mermaid.ts';
-import { axe, crowd, numbersIn, openBrowser, pageOn, serve, Stage, stateOf, until } from './stage.ts';
+import { allowAllAuthorizer } from '../../src/web/access/access.ts';
+import { loadMermaidBundle } from './mermaid.ts';
+import {
+  findAccessibilityViolations,
+  fakeViewWithMemcacheds,
+  extractIntegers,
+  openBrowser,
+  openMonitoredPage,
+  serveWebUi,
+  WebUiHarness,
+  getMachineState,
+  waitUntil,
+} from './stage.ts';
 
 let browser: Browser;
-let stage: Stage;
+let harness: WebUiHarness;
 const keystone = '/resources/Keystone/openstack/keystone';
 const paths = [
   '/',
@@ -24,47 +34,47 @@ const paths = [
 
 beforeAll(async () => {
   browser = await openBrowser();
-  stage = await Stage.open();
-  await stage.bringUp();
+  harness = await WebUiHarness.open();
+  await harness.deployKeystone();
 });
 afterAll(async () => {
-  await stage.close();
+  await harness.close();
   await browser.close();
 });
 
 describe.each(['light', 'dark'] as const)('%s', (colorScheme) => {
   it.each(paths)('A1, A2: %s asks nobody else, breaks no rule of its CSP or of accessibility', async (path) => {
-    const { page, context, troubles } = await pageOn(browser, { colorScheme });
-    await page.goto(stage.url + path);
+    const { page, context, pageErrors } = await openMonitoredPage(browser, { colorScheme });
+    await page.goto(harness.url + path);
     await page.locator('h1').waitFor();
     // The one page that is not there says so in its status, which the browser takes for an error.
-    expect(troubles.filter((trouble) => !(path === '/nowhere' && trouble.includes('404')))).toEqual([]);
-    expect(await axe(page)).toEqual([]);
+    expect(pageErrors.filter((error) => !(path === '/nowhere' && error.includes('404')))).toEqual([]);
+    expect(await findAccessibilityViolations(page)).toEqual([]);
     await context.close();
   });
 });
 
 it('A3: without a script the overview, a machine and a resource say what they have to', async () => {
-  const { page, context } = await pageOn(browser, { javaScriptEnabled: false });
-  await page.goto(`${stage.url}/`);
-  expect(numbersIn(await page.locator('h1').textContent())).toEqual([3]);
-  await page.goto(`${stage.url}/statemachines/Keystone`);
+  const { page, context } = await openMonitoredPage(browser, { javaScriptEnabled: false });
+  await page.goto(`${harness.url}/`);
+  expect(extractIntegers(await page.locator('h1').textContent())).toEqual([3]);
+  await page.goto(`${harness.url}/statemachines/Keystone`);
   expect(await page.locator('a[data-state="Ready"]').getAttribute('aria-label')).toMatch(/^Ready\D+1\D*$/);
-  await page.goto(stage.url + keystone);
-  expect(await page.locator('#message.done').innerText()).toBe(await stage.message(keystone));
+  await page.goto(harness.url + keystone);
+  expect(await page.locator('#message.done').innerText()).toBe(await harness.message(keystone));
   expect(await page.locator('.diagram .here').getAttribute('data-state')).toBe('Ready');
   await context.close();
 });
 
 it('A4: in a diagram each state is drawn once, on the paper, with room for its text', async () => {
-  const { page, context } = await pageOn(browser);
-  for (const { kind } of (await stage.json<{ items: { kind: string }[] }>('/statemachines')).items) {
-    await page.goto(`${stage.url}/statemachines/${kind}`);
+  const { page, context } = await openMonitoredPage(browser);
+  for (const { kind } of (await harness.json<{ items: { kind: string }[] }>('/statemachines')).items) {
+    await page.goto(`${harness.url}/statemachines/${kind}`);
     const found = await page.evaluate(() => {
       const svg = document.querySelector<SVGSVGElement>('svg.diagram')!;
       const { width, height } = svg.viewBox.baseVal;
       const names = [...svg.querySelectorAll('[data-state]')].map((state) => state.getAttribute('data-state'));
-      const wrong: string[] = names.length === new Set(names).size ? [] : ['a state is drawn twice'];
+      const problems: string[] = names.length === new Set(names).size ? [] : ['a state is drawn twice'];
       const texts: { name: string; box: DOMRect }[] = [];
       for (const group of svg.querySelectorAll<SVGGElement>('[data-state], [data-label]')) {
         const rect = group.querySelector<SVGRectElement>('rect')!.getBBox();
@@ -72,11 +82,11 @@ it('A4: in a diagram each state is drawn once, on the paper, with room for its t
         for (const text of group.querySelectorAll<SVGTextElement>('text')) {
           const box = text.getBBox();
           if (box.width > rect.width || box.x < rect.x)
-            wrong.push(`${name}: ${text.textContent} is ${box.width} wide in ${rect.width}`);
+            problems.push(`${name}: ${text.textContent} is ${box.width} wide in ${rect.width}`);
           texts.push({ name, box });
         }
         if (rect.x < 0 || rect.y < 0 || rect.x + rect.width > width || rect.y + rect.height > height)
-          wrong.push(`${name} is off the paper`);
+          problems.push(`${name} is off the paper`);
       }
       texts.forEach(({ name, box: a }, index) => {
         for (const { name: other, box: b } of texts.slice(index + 1))
@@ -87,67 +97,67 @@ it('A4: in a diagram each state is drawn once, on the paper, with room for its t
             b.y < a.y + a.height &&
             name !== other
           )
-            wrong.push(`${name} lies on ${other}`);
+            problems.push(`${name} lies on ${other}`);
       });
-      return { wrong, count: names.length };
+      return { problems, count: names.length };
     });
-    expect(found.wrong, kind).toEqual([]);
+    expect(found.problems, kind).toEqual([]);
     expect(found.count).toBeGreaterThan(5);
   }
   await context.close();
 });
 
 it('A7: a count in a diagram, the list behind it and the API agree', async () => {
-  const { page, context } = await pageOn(browser);
-  await page.goto(`${stage.url}/statemachines/Keystone`);
+  const { page, context } = await openMonitoredPage(browser);
+  await page.goto(`${harness.url}/statemachines/Keystone`);
   await page.locator('a[data-state="Ready"]').click();
   await page.locator('#rows').waitFor();
   expect(new URL(page.url()).search).toBe('?kind=Keystone&state=Ready');
   expect(await page.locator('#rows tr').count()).toBe(1);
-  expect(numbersIn(await page.locator('#count').innerText())).toEqual([1]);
-  const { metadata } = await stage.json<{ metadata: { total: number } }>('/resources?kind=Keystone&state=Ready');
+  expect(extractIntegers(await page.locator('#count').innerText())).toEqual([1]);
+  const { metadata } = await harness.json<{ metadata: { total: number } }>('/resources?kind=Keystone&state=Ready');
   expect(metadata.total).toBe(1);
   await context.close();
 });
 
 it('A11: replay ends where the resource is, and each step back shows the state of then', async () => {
-  const { page, context } = await pageOn(browser);
-  const { items } = await stage.json<{ items: { to: string }[] }>('/resources/Keystone/openstack/keystone/history');
+  const { page, context } = await openMonitoredPage(browser);
+  const { items } = await harness.json<{ items: { to: string }[] }>('/resources/Keystone/openstack/keystone/history');
   for (const [seq, { to }] of items.entries()) {
-    await page.goto(`${stage.url}${keystone}?seq=${seq}`);
+    await page.goto(`${harness.url}${keystone}?seq=${seq}`);
     expect(await page.locator('.diagram .here').getAttribute('data-state')).toBe(to);
   }
-  expect(items.at(-1)?.to).toBe(stateOf(stage.cr('Keystone')));
+  expect(items.at(-1)?.to).toBe(getMachineState(harness.cr('Keystone')));
   const unknownTransitions = page.locator('.history li:has(em.no) strong');
   expect(await unknownTransitions.allTextContents()).toEqual([]);
   // A passage of an older machine, which today's does not have.
-  const admin = stage.world.client({ manager: 'kubectl' });
-  const cr = await stage.apply('Memcached', 'old');
-  await until('it is Ready', () => stateOf(stage.cr('Memcached', 'old')) === 'Ready');
-  const { machine } = stage.cr('Memcached', 'old')!['status'] as { machine: { history: object[] } };
+  const admin = harness.world.client({ manager: 'kubectl' });
+  const cr = await harness.apply('Memcached', 'old');
+  await waitUntil('it is Ready', () => getMachineState(harness.cr('Memcached', 'old')) === 'Ready');
+  const { machine } = harness.cr('Memcached', 'old')!['status'] as { machine: { history: object[] } };
   const history = [
     ...machine.history,
     { at: '2026-01-01T00:00:00.000Z', from: 'Pending', to: 'Elsewhere', why: 'it was so' },
   ];
-  const type = stage.operator.view.kinds.find(({ declaration }) => declaration.kind === 'Memcached')!.type;
+  const type = harness.operator.view.kinds.find(({ declaration }) => declaration.kind === 'Memcached')!.type;
   await admin.mergePatch(
     type,
     { namespace: 'openstack', name: 'old' },
     { status: { machine: { history } } },
     { subresource: 'status' },
   );
-  await page.goto(`${stage.url}/resources/Memcached/openstack/old`);
+  await page.goto(`${harness.url}/resources/Memcached/openstack/old`);
   expect(await unknownTransitions.allTextContents()).toEqual(['Elsewhere']);
   expect(cr.metadata.name).toBe('old');
   await context.close();
 });
 
 it('A12: to ask what if writes nothing', async () => {
-  const { page, context } = await pageOn(browser);
+  const { page, context } = await openMonitoredPage(browser);
   // Nothing else writes to a frozen cluster.
-  const frozen = await Stage.open();
+  const frozen = await WebUiHarness.open();
   onTestFinished(() => frozen.close());
-  await frozen.bringUp();
+  await frozen.deployKeystone();
   frozen.freeze();
   const before = frozen.world.api.store.version;
   await page.goto(`${frozen.url}${keystone}/whatif`);
@@ -160,22 +170,22 @@ it('A12: to ask what if writes nothing', async () => {
 });
 
 it('A13: an address shows the same again', async () => {
-  const { page, context } = await pageOn(browser);
+  const { page, context } = await openMonitoredPage(browser);
   for (const path of ['/resources?kind=Keystone&health=done', `${keystone}?seq=1`, '/statemachines/MariaDB']) {
-    await page.goto(stage.url + path);
-    const seen = (): Promise<string> => page.locator('main').innerText();
-    const shape = (text: string): string => text.replaceAll(/\d+ (s|min)|\d\d:\d\d/g, 'then');
+    await page.goto(harness.url + path);
+    const mainText = (): Promise<string> => page.locator('main').innerText();
+    const maskTimes = (text: string): string => text.replaceAll(/\d+ (s|min)|\d\d:\d\d/g, 'then');
     await page.locator('h1').waitFor();
-    const first = shape(await seen());
+    const first = maskTimes(await mainText());
     await page.reload();
-    expect(shape(await seen())).toBe(first);
+    expect(maskTimes(await mainText())).toBe(first);
   }
   await context.close();
 });
 
 it('A14: everything is reached with the keyboard alone', async () => {
-  const { page, context } = await pageOn(browser);
-  await page.goto(`${stage.url}/resources`);
+  const { page, context } = await openMonitoredPage(browser);
+  await page.goto(`${harness.url}/resources`);
   await page.keyboard.press('/');
   expect(await page.evaluate(() => document.activeElement?.id)).toBe('search');
   await page.keyboard.type('keystone');
@@ -183,7 +193,7 @@ it('A14: everything is reached with the keyboard alone', async () => {
   await page.waitForURL(/q=keystone/);
   await page.keyboard.press('?');
   await page.waitForURL(/help/);
-  await page.goto(`${stage.url}/statemachines/Keystone`);
+  await page.goto(`${harness.url}/statemachines/Keystone`);
   await page.locator('a[data-state="Pending"]').focus();
   await page.keyboard.press('ArrowDown');
   expect(await page.evaluate(() => document.activeElement?.getAttribute('data-state'))).toBe('SecretsReady');
@@ -192,7 +202,7 @@ it('A14: everything is reached with the keyboard alone', async () => {
   await page.keyboard.press('ArrowDown');
   await page.keyboard.press('Enter');
   await page.waitForURL(/state=DBCreated/);
-  await page.goto(stage.url + keystone);
+  await page.goto(harness.url + keystone);
   await page.locator('.diagram .here').focus();
   expect(await page.locator('#live').getAttribute('aria-live')).toBe('polite');
   const focused = () => page.evaluate(() => document.activeElement?.getAttribute('download'));
@@ -208,9 +218,9 @@ it('A14: everything is reached with the keyboard alone', async () => {
 });
 
 it('A15: a diagram goes along as SVG and PNG', async () => {
-  const { page, context } = await pageOn(browser);
+  const { page, context } = await openMonitoredPage(browser);
   for (const kind of ['MariaDB', 'Memcached', 'Keystone']) {
-    const text = await (await fetch(`${stage.url}/api/v1/statemachines/${kind}/diagram.svg`)).text();
+    const text = await (await fetch(`${harness.url}/api/v1/statemachines/${kind}/diagram.svg`)).text();
     expect(text).toBe(readFileSync(`visualizations/${kind.toLowerCase()}.svg`, 'utf8'));
     const parsed = await page.evaluate(
       (svg) => new DOMParser().parseFromString(svg, 'image/svg+xml').documentElement.nodeName,
@@ -218,15 +228,15 @@ it('A15: a diagram goes along as SVG and PNG', async () => {
     );
     expect(parsed).toBe('svg');
   }
-  await page.goto(stage.url + keystone);
-  const [drawing] = await Promise.all([page.waitForEvent('download'), page.locator('a[download$=".svg"]').click()]);
-  expect(drawing.suggestedFilename()).toBe('Keystone-keystone.svg');
-  expect(readFileSync(await drawing.path(), 'utf8')).toMatch(/class="state done here"\s+data-state="Ready"/);
-  const [download] = await Promise.all([page.waitForEvent('download'), page.locator('[data-png]').click()]);
-  expect(download.suggestedFilename()).toBe('Keystone-keystone.png');
-  const png = readFileSync(await download.path());
+  await page.goto(harness.url + keystone);
+  const [svgDownload] = await Promise.all([page.waitForEvent('download'), page.locator('a[download$=".svg"]').click()]);
+  expect(svgDownload.suggestedFilename()).toBe('Keystone-keystone.svg');
+  expect(readFileSync(await svgDownload.path(), 'utf8')).toMatch(/class="state done here"\s+data-state="Ready"/);
+  const [pngDownload] = await Promise.all([page.waitForEvent('download'), page.locator('[data-png]').click()]);
+  expect(pngDownload.suggestedFilename()).toBe('Keystone-keystone.png');
+  const png = readFileSync(await pngDownload.path());
   expect(png.subarray(1, 4).toString()).toBe('PNG');
-  const inks = await page.evaluate(
+  const colorCount = await page.evaluate(
     async (url) => {
       const image = new Image();
       image.src = url;
@@ -236,20 +246,21 @@ it('A15: a diagram goes along as SVG and PNG', async () => {
       const context = canvas.getContext('2d')!;
       context.drawImage(image, 0, 0);
       const { data } = context.getImageData(0, 0, image.width, image.height);
-      const seen = new Set<number>();
-      for (let at = 0; at < data.length; at += 4) seen.add((data[at]! << 16) | (data[at + 1]! << 8) | data[at + 2]!);
-      return seen.size;
+      const colors = new Set<number>();
+      for (let offset = 0; offset < data.length; offset += 4)
+        colors.add((data[offset]! << 16) | (data[offset + 1]! << 8) | data[offset + 2]!);
+      return colors.size;
     },
     `data:image/png;base64,${png.toString('base64')}`,
   );
-  expect(inks).toBeGreaterThan(20);
+  expect(colorCount).toBeGreaterThan(20);
   await context.close();
 });
 
 it('A15: Mermaid reads what is exported for it', async () => {
-  const { page, context } = await pageOn(browser);
-  await page.addScriptTag({ content: mermaidScript() });
-  const read = (text: string): Promise<string> =>
+  const { page, context } = await openMonitoredPage(browser);
+  await page.addScriptTag({ content: loadMermaidBundle() });
+  const parseMermaid = (text: string): Promise<string> =>
     page.evaluate(async (source) => {
       const { mermaid } = globalThis as unknown as {
         mermaid: { parse: (text: string) => Promise<{ diagramType: string }> };
@@ -259,71 +270,76 @@ it('A15: Mermaid reads what is exported for it', async () => {
         (failure: unknown) => String(failure),
       );
     }, text);
-  expect(await read('stateDiagram-v2\n  a --> --> b')).toContain('Parse error');
+  expect(await parseMermaid('stateDiagram-v2\n  a --> --> b')).toContain('Parse error');
   for (const path of [
     'statemachines/MariaDB/diagram',
     'statemachines/Memcached/diagram',
     `${keystone.slice(1)}/graph`,
   ]) {
-    const text = await (await fetch(`${stage.url}/api/v1/${path}.mmd`)).text();
-    expect(await read(text), path).toMatch(/^stateDiagram/);
+    const text = await (await fetch(`${harness.url}/api/v1/${path}.mmd`)).text();
+    expect(await parseMermaid(text), path).toMatch(/^stateDiagram/);
   }
   await context.close();
 });
 
 it('A16: who may not see a kind finds nothing of it', async () => {
-  const { page, context } = await pageOn(browser);
-  stage.access = () => Promise.resolve({ ...everything, sees: (kind) => kind !== 'MariaDB' });
+  const { page, context } = await openMonitoredPage(browser);
+  harness.access = () => Promise.resolve({ ...allowAllAuthorizer, canView: (kind) => kind !== 'MariaDB' });
   try {
     for (const path of ['/', '/resources', '/dependencies', keystone]) {
-      await page.goto(stage.url + path);
+      await page.goto(harness.url + path);
       expect(await page.locator('main').innerText(), path).not.toContain('MariaDB/mariadb');
     }
-    expect((await page.goto(`${stage.url}/resources/MariaDB/openstack/mariadb`))?.status()).toBe(404);
+    expect((await page.goto(`${harness.url}/resources/MariaDB/openstack/mariadb`))?.status()).toBe(404);
   } finally {
-    stage.access = () => Promise.resolve(everything);
+    harness.access = () => Promise.resolve(allowAllAuthorizer);
   }
   await context.close();
 });
 
 it('A17: a message that wants to be markup is text', async () => {
-  const { page, context, troubles } = await pageOn(browser);
-  const evil = `<img src=x onerror="document.title='taken'">\u0007${'x'.repeat(60_000)}`;
-  const admin = stage.world.client({ manager: 'kubectl' });
-  const type = stage.operator.view.kinds.find(({ declaration }) => declaration.kind === 'Memcached')!.type;
-  await stage.apply('Memcached', 'evil', {}, { annotations: { 'openstack.k8s.io/paused': 'true', evil } });
-  await until('it is seen', () => stateOf(stage.cr('Memcached', 'evil')) === 'Paused');
+  const { page, context, pageErrors } = await openMonitoredPage(browser);
+  const maliciousText = `<img src=x onerror="document.title='taken'">\u0007${'x'.repeat(60_000)}`;
+  const admin = harness.world.client({ manager: 'kubectl' });
+  const type = harness.operator.view.kinds.find(({ declaration }) => declaration.kind === 'Memcached')!.type;
+  await harness.apply(
+    'Memcached',
+    'evil',
+    {},
+    { annotations: { 'openstack.k8s.io/paused': 'true', evil: maliciousText } },
+  );
+  await waitUntil('it is seen', () => getMachineState(harness.cr('Memcached', 'evil')) === 'Paused');
   const condition = {
     type: 'Ready',
     status: 'False',
     reason: 'X',
-    message: evil.slice(0, 20_000),
+    message: maliciousText.slice(0, 20_000),
     lastTransitionTime: '2026-01-01T00:00:00Z',
   };
   await admin.mergePatch(
     type,
     { namespace: 'openstack', name: 'evil' },
-    { status: { waitingFor: evil.slice(0, 900), conditions: [condition] } },
+    { status: { waitingFor: maliciousText.slice(0, 900), conditions: [condition] } },
     { subresource: 'status' },
   );
   for (const path of [
     '/',
     '/resources',
     '/resources/Memcached/openstack/evil',
-    `/resources?q=${encodeURIComponent(evil.slice(0, 100))}`,
+    `/resources?q=${encodeURIComponent(maliciousText.slice(0, 100))}`,
   ]) {
-    await page.goto(stage.url + path);
+    await page.goto(harness.url + path);
     expect(await page.locator('img').count()).toBe(0);
     expect(await page.title()).not.toBe('taken');
   }
-  expect(troubles).toEqual([]);
-  await stage.world.client({ manager: 'kubectl' }).delete(type, { namespace: 'openstack', name: 'evil' });
+  expect(pageErrors).toEqual([]);
+  await harness.world.client({ manager: 'kubectl' }).delete(type, { namespace: 'openstack', name: 'evil' });
   await context.close();
 });
 
 it('A18: without colours a state is told by icon, word and border', async () => {
-  const { page, context } = await pageOn(browser);
-  await page.goto(`${stage.url}/help`);
+  const { page, context } = await openMonitoredPage(browser);
+  await page.goto(`${harness.url}/help`);
   const pills = await page.evaluate(() =>
     [...document.querySelectorAll('main .pill')].map((pill) => ({
       text: pill.textContent.trim(),
@@ -342,21 +358,23 @@ it.each([
   ['320 pixels', { viewport: { width: 320, height: 640 } }],
   ['200 %', { viewport: { width: 640, height: 450 }, deviceScaleFactor: 2 }],
 ])('A19: at %s no page has to be pushed sideways', async (_, options) => {
-  const { page, context } = await pageOn(browser, options);
+  const { page, context } = await openMonitoredPage(browser, options);
   for (const path of paths) {
-    await page.goto(stage.url + path);
-    const { wide, shown } = await page.evaluate(() => ({
-      wide: document.documentElement.scrollWidth,
-      shown: innerWidth,
+    await page.goto(harness.url + path);
+    const { contentWidth, viewportWidth } = await page.evaluate(() => ({
+      contentWidth: document.documentElement.scrollWidth,
+      viewportWidth: innerWidth,
     }));
-    expect(wide, path).toBeLessThanOrEqual(shown);
+    expect(contentWidth, path).toBeLessThanOrEqual(viewportWidth);
   }
   await context.close();
 });
 
 it('A20: with 10,000 resources every page stays small', async () => {
-  const { http, pages } = await serve(crowd(10_000), 0, 'crowd', () => Promise.resolve(everything));
-  const { page, context } = await pageOn(browser);
+  const { http, pages } = await serveWebUi(fakeViewWithMemcacheds(10_000), 0, 'crowd', () =>
+    Promise.resolve(allowAllAuthorizer),
+  );
+  const { page, context } = await openMonitoredPage(browser);
   for (const path of [
     '/',
     '/resources',
@@ -370,7 +388,7 @@ it('A20: with 10,000 resources every page stays small', async () => {
     expect(nodes, path).toBeLessThanOrEqual(1_500);
   }
   await page.goto(`${http.url}/resources`);
-  expect(numbersIn(await page.locator('#count').innerText())).toEqual([10_000]);
+  expect(extractIntegers(await page.locator('#count').innerText())).toEqual([10_000]);
   await page.locator('[rel=next]').click();
   expect(await page.locator('#rows tr').first().textContent()).toContain('cache-');
   await context.close();

@@ -1,24 +1,24 @@
 /** Takes the screenshots for the documentation: `npx node test/web-ui/run.ts [FOLDER]`. Defaults to docs/pictures. */
 import { join } from 'node:path';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { openBrowser, pageOn, Stage, stateOf, until, waitUntilLive } from './stage.ts';
+import { openBrowser, openMonitoredPage, WebUiHarness, getMachineState, waitUntil, waitUntilLive } from './stage.ts';
 
 const folder = process.argv[2] ?? 'docs/pictures';
-const stage = await Stage.open();
+const harness = await WebUiHarness.open();
 const browser = await openBrowser();
-const cloud = { ovnNetwork: {}, nova: { virtType: 'fake' } };
+const controlPlaneSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 const statusOf = (cr: KubeObject | undefined) => (cr?.['status'] ?? {}) as { waitingFor?: string; progress?: string };
 
 /** With `topSelector`, the picture starts at that element instead of the top of the page. */
-async function shoot(
+async function takeScreenshot(
   name: string,
   path: string,
   colorScheme: 'light' | 'dark',
   height: number,
   topSelector?: string,
 ): Promise<void> {
-  const { page, context } = await pageOn(browser, { colorScheme, viewport: { width: 1280, height } });
-  await page.goto(stage.url + path);
+  const { page, context } = await openMonitoredPage(browser, { colorScheme, viewport: { width: 1280, height } });
+  await page.goto(harness.url + path);
   await waitUntilLive(page);
   const y = topSelector === undefined ? 0 : ((await page.locator(topSelector).boundingBox())?.y ?? 0);
   await page.screenshot({ path: join(folder, `${name}.png`), fullPage: true, clip: { x: 0, y, width: 1280, height } });
@@ -26,25 +26,25 @@ async function shoot(
 }
 
 try {
-  stage.world.faults.begin('image-missing:cloud-neutron-server');
-  await stage.apply('OpenStackControlPlane', 'cloud', cloud);
-  await until('all but Neutron is Ready', () => {
-    const { waitingFor = '', progress } = statusOf(stage.cr('OpenStackControlPlane', 'cloud'));
+  harness.world.faults.inject('image-missing:cloud-neutron-server');
+  await harness.apply('OpenStackControlPlane', 'cloud', controlPlaneSpec);
+  await waitUntil('all but Neutron is Ready', () => {
+    const { waitingFor = '', progress } = statusOf(harness.cr('OpenStackControlPlane', 'cloud'));
     return /Neutron.*BackOff/.test(waitingFor) && progress === '8/9';
   });
-  await shoot('control-plane', '/resources/OpenStackControlPlane/openstack/cloud', 'light', 900);
-  stage.world.faults.begin('image-missing:cloud-keystone-db-sync');
+  await takeScreenshot('control-plane', '/resources/OpenStackControlPlane/openstack/cloud', 'light', 900);
+  harness.world.faults.inject('image-missing:cloud-keystone-db-sync');
   const image = 'quay.io/openstack.kolla/keystone:2026.1-next';
-  await stage.apply('OpenStackControlPlane', 'cloud', { ...cloud, keystone: { image } });
-  await until('Keystone is back', () => stateOf(stage.cr('Keystone', 'cloud-keystone')) === 'DBCreated');
-  await until('its image is missed', () =>
-    /BackOff/.test(statusOf(stage.cr('Keystone', 'cloud-keystone')).waitingFor ?? ''),
+  await harness.apply('OpenStackControlPlane', 'cloud', { ...controlPlaneSpec, keystone: { image } });
+  await waitUntil('Keystone is back', () => getMachineState(harness.cr('Keystone', 'cloud-keystone')) === 'DBCreated');
+  await waitUntil('its image is missed', () =>
+    /BackOff/.test(statusOf(harness.cr('Keystone', 'cloud-keystone')).waitingFor ?? ''),
   );
-  await shoot('overview', '/', 'light', 560);
-  await shoot('resource', '/resources/Keystone/openstack/cloud-keystone', 'light', 800);
-  await shoot('diagram', '/resources/Keystone/openstack/cloud-keystone', 'light', 780, '.columns');
-  await shoot('machine', '/statemachines/Keystone', 'dark', 900);
+  await takeScreenshot('overview', '/', 'light', 560);
+  await takeScreenshot('resource', '/resources/Keystone/openstack/cloud-keystone', 'light', 800);
+  await takeScreenshot('diagram', '/resources/Keystone/openstack/cloud-keystone', 'light', 780, '.columns');
+  await takeScreenshot('machine', '/statemachines/Keystone', 'dark', 900);
 } finally {
   await browser.close();
-  await stage.close();
+  await harness.close();
 }

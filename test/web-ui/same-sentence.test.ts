@@ -1,12 +1,12 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { run } from '../../src/cli/run.ts';
+import { runCli } from '../../src/cli/run.ts';
 import { Builtin } from '../../src/kube/object.ts';
-import type { Status } from '../../src/machines/engine/status/stored.ts';
+import type { CustomResourceStatus } from '../../src/machines/engine/status/stored.ts';
 import { systemClock } from '../../src/runtime/system.ts';
-import { anAuthority, signedBy } from '../support/certificates.ts';
-import { cliFor } from '../support/cli.ts';
-import { openBrowser, pageOn, Stage, until } from './stage.ts';
+import { createTestCa, issueTestTlsSecretData } from '../support/certificates.ts';
+import { createTestCli } from '../support/cli.ts';
+import { openBrowser, openMonitoredPage, WebUiHarness, waitUntil } from './stage.ts';
 
 let browser: Browser;
 beforeAll(async () => {
@@ -14,29 +14,29 @@ beforeAll(async () => {
 });
 afterAll(() => browser.close());
 
-const everything = async (stage: Stage): Promise<void> => {
-  for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await stage.apply(kind);
+const applyKeystoneStack = async (harness: WebUiHarness): Promise<void> => {
+  for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await harness.apply(kind);
 };
-const fault =
+const withFault =
   (name: string) =>
-  async (stage: Stage): Promise<void> => {
-    stage.world.faults.begin(name);
-    await everything(stage);
+  async (harness: WebUiHarness): Promise<void> => {
+    harness.world.faults.inject(name);
+    await applyKeystoneStack(harness);
   };
 
-const signed =
-  (tls: object, texts?: Readonly<Record<string, string>>) =>
-  async (stage: Stage): Promise<void> => {
+const withTls =
+  (tls: object, secretData?: Readonly<Record<string, string>>) =>
+  async (harness: WebUiHarness): Promise<void> => {
     const metadata = { namespace: 'openstack', name: 'mine' };
-    const data = Object.fromEntries(Object.entries(texts ?? {}).map(([key, text]) => [key, btoa(text)]));
-    if (texts !== undefined)
-      await stage.world
+    const data = Object.fromEntries(Object.entries(secretData ?? {}).map(([key, text]) => [key, btoa(text)]));
+    if (secretData !== undefined)
+      await harness.world
         .client({ manager: 'kubectl' })
         .create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, data });
-    await stage.apply('Keystone', 'keystone', { tls });
+    await harness.apply('Keystone', 'keystone', { tls });
   };
-const notACA = await signedBy(await anAuthority(), ['example.org']);
-const ended = await anAuthority(Date.parse('2020-02-03'));
+const notACA = await issueTestTlsSecretData(await createTestCa(), ['example.org']);
+const expiredCA = await createTestCa(Date.parse('2020-02-03'));
 
 interface ExpectedCause {
   readonly reason: string;
@@ -49,101 +49,101 @@ interface ExpectedCause {
 /** What holds a resource, and the true cause: the object, and what is the matter with it. Of a Keystone unless said. */
 const causes: readonly [
   what: string,
-  hold: (stage: Stage) => Promise<unknown>,
+  arrange: (harness: WebUiHarness) => Promise<unknown>,
   cause: ExpectedCause,
   kind?: string,
   name?: string,
 ][] = [
   [
     'an image that is not there',
-    fault('image-missing:db-sync'),
+    withFault('image-missing:db-sync'),
     { reason: 'ImagePullBackOff', object: 'Pod/keystone-db-sync-', data: ['Job/keystone-db-sync', 'ImagePullBackOff'] },
   ],
   [
     'an API that crashes',
-    fault('pod-crash:api'),
+    withFault('pod-crash:api'),
     { reason: 'CrashLoopBackOff', object: 'Pod/keystone-api-', data: ['Deployment/keystone-api', 'CrashLoopBackOff'] },
   ],
   [
     'an API that does not answer',
-    fault('pod-not-ready:api'),
+    withFault('pod-not-ready:api'),
     { reason: 'RollingOut', object: 'Deployment/keystone-api', data: ['0', '1'] },
   ],
   [
     'a Job that fails',
-    fault('job-fail:db-sync'),
+    withFault('job-fail:db-sync'),
     { reason: 'JobFailed', object: 'Job/keystone-db-sync', data: ['Pod/keystone-db-sync-'] },
   ],
   [
     'a Job that hangs',
-    fault('job-hang:db-create'),
+    withFault('job-hang:db-create'),
     { reason: 'JobRunning', object: 'Job/keystone-db-create', data: [] },
   ],
   [
     'a MariaDB that is not there',
-    (stage) => stage.apply('Keystone'),
+    (harness) => harness.apply('Keystone'),
     { reason: 'DependencyNotReady', object: 'MariaDB/mariadb', data: [] },
   ],
   [
     'a Memcached that is not there',
-    async (stage) => {
-      await stage.apply('MariaDB');
-      await stage.apply('Keystone');
+    async (harness) => {
+      await harness.apply('MariaDB');
+      await harness.apply('Keystone');
     },
     { reason: 'DependencyNotReady', object: 'Memcached/memcached', data: [] },
   ],
   [
     'a MariaDB whose image is not there',
-    fault('image-missing:server'),
+    withFault('image-missing:server'),
     { reason: 'DependencyNotReady', object: 'MariaDB/mariadb', data: ['StatefulSet/mariadb', 'ImagePull'] },
   ],
   [
     'a Secret that nobody has made',
-    async (stage) => {
-      await stage.apply('MariaDB');
-      await stage.apply('Memcached');
-      await stage.apply('Keystone', 'keystone', { adminPasswordSecretName: 'site-admin' });
+    async (harness) => {
+      await harness.apply('MariaDB');
+      await harness.apply('Memcached');
+      await harness.apply('Keystone', 'keystone', { adminPasswordSecretName: 'site-admin' });
     },
     { reason: 'SecretNotFound', object: 'Secret/site-admin', data: ['spec.adminPasswordSecretName', 'password'] },
   ],
   [
     'a Secret without its key',
-    async (stage) => {
+    async (harness) => {
       const metadata = { namespace: 'openstack', name: 'site-admin' };
-      await stage.world
+      await harness.world
         .client({ manager: 'kubectl' })
         .create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, data: { other: 'eA==' } });
-      await stage.apply('MariaDB');
-      await stage.apply('Memcached');
-      await stage.apply('Keystone', 'keystone', { adminPasswordSecretName: 'site-admin' });
+      await harness.apply('MariaDB');
+      await harness.apply('Memcached');
+      await harness.apply('Keystone', 'keystone', { adminPasswordSecretName: 'site-admin' });
     },
     { reason: 'SecretKeyNotFound', object: 'Secret/site-admin', data: ['password'] },
   ],
   [
     'an issuer without cert-manager',
-    signed({ issuerRef: { name: 'site' } }),
+    withTls({ issuerRef: { name: 'site' } }),
     { reason: 'CRDNotInstalled', object: 'Certificate', data: ['cert-manager'] },
   ],
   [
     'an authority that is not there',
-    signed({ caSecretName: 'mine' }),
+    withTls({ caSecretName: 'mine' }),
     { reason: 'SecretNotFound', object: 'Secret/mine', data: ['spec.tls.caSecretName'] },
   ],
   [
     'an authority that is none',
-    signed({ caSecretName: 'mine' }, notACA),
+    withTls({ caSecretName: 'mine' }, notACA),
     { reason: 'CertificateInvalid', object: 'Secret/mine', data: ['CN=member'] },
   ],
   [
     'an authority that has ended',
-    signed({ caSecretName: 'mine' }, { 'tls.crt': ended.certificate, 'tls.key': ended.key }),
+    withTls({ caSecretName: 'mine' }, { 'tls.crt': expiredCA.certificate, 'tls.key': expiredCA.key }),
     { reason: 'CertificateExpired', object: 'Secret/mine', data: ['2020-02-03'] },
   ],
   [
     'a service of a control plane whose image is not there',
-    async (stage) => {
-      stage.world.faults.begin('image-missing:cloud-neutron-server');
-      await stage.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
+    async (harness) => {
+      harness.world.faults.inject('image-missing:cloud-neutron-server');
+      await harness.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
     },
     {
       reason: 'NotReady',
@@ -157,12 +157,12 @@ const causes: readonly [
 
 it.each(causes)(
   'page, API and command line say the same of %s, and it is the cause',
-  async (_, hold, cause, kind = 'Keystone', name = 'keystone') => {
-    const stage = await Stage.open();
-    const { page, context } = await pageOn(browser);
+  async (_, arrange, cause, kind = 'Keystone', name = 'keystone') => {
+    const harness = await WebUiHarness.open();
+    const { page, context } = await openMonitoredPage(browser);
     try {
-      await hold(stage);
-      const status = (): Partial<Status> => stage.cr(kind, name)?.['status'] ?? {};
+      await arrange(harness);
+      const status = (): Partial<CustomResourceStatus> => harness.cr(kind, name)?.['status'] ?? {};
       const hasCause = (): boolean => {
         const { cause: found, waitingFor = '' } = status();
         return (
@@ -171,17 +171,17 @@ it.each(causes)(
           [cause.object, ...cause.data].every((part) => waitingFor.includes(part))
         );
       };
-      await until(`the status reports ${JSON.stringify(cause)}`, hasCause);
+      await waitUntil(`the status reports ${JSON.stringify(cause)}`, hasCause);
       const path = `/resources/${kind}/openstack/${name}`;
-      await page.goto(stage.url + path);
-      const said = async (): Promise<string[]> => {
+      await page.goto(harness.url + path);
+      const collectMessages = async (): Promise<string[]> => {
         let printed = '';
-        const place = { client: stage.world.client(), clock: systemClock, namespace: 'openstack' };
-        await run(
+        const cliContext = { client: harness.world.client(), clock: systemClock, namespace: 'openstack' };
+        await runCli(
           ['why', kind, name],
-          cliFor(place, (text) => void (printed += text)),
+          createTestCli(cliContext, (text) => void (printed += text)),
         );
-        const fromApi = await stage.message(path);
+        const fromApi = await harness.message(path);
         return [
           status().waitingFor ?? '',
           fromApi,
@@ -191,15 +191,16 @@ it.each(causes)(
       };
       // A back-off changes the words from time to time: they have to agree, and to be of the cause, at one and the same moment.
       let last: string[] = [];
-      await until('all say the same', async () => new Set((last = await said())).size === 1 && hasCause()).catch(
-        (error: unknown) => {
-          expect(last).toEqual(last.map(() => last[0]));
-          throw error;
-        },
-      );
+      await waitUntil(
+        'all say the same',
+        async () => new Set((last = await collectMessages())).size === 1 && hasCause(),
+      ).catch((error: unknown) => {
+        expect(last).toEqual(last.map(() => last[0]));
+        throw error;
+      });
     } finally {
       await context.close();
-      await stage.close();
+      await harness.close();
     }
   },
 );

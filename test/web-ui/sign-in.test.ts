@@ -1,23 +1,30 @@
 import type { Locator } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
-import { everything, tokenOf, type Access } from '../../src/web/access/access.ts';
-import { Problem } from '../../src/web/api/problem.ts';
-import { axe, crowd, openBrowser, pageOn, serve, untried } from './stage.ts';
+import { allowAllAuthorizer, getBearerToken, type RequestAuthenticator } from '../../src/web/access/access.ts';
+import { HttpProblemError } from '../../src/web/api/problem.ts';
+import {
+  findAccessibilityViolations,
+  fakeViewWithMemcacheds,
+  openBrowser,
+  openMonitoredPage,
+  serveWebUi,
+  unavailableDryRun,
+} from './stage.ts';
 
-const access: Access = (request) =>
-  tokenOf(request) === 'good'
-    ? Promise.resolve(everything)
-    : Promise.reject(new Problem(401, 'Who are you?', 'invalid token'));
+const access: RequestAuthenticator = (request) =>
+  getBearerToken(request) === 'good'
+    ? Promise.resolve(allowAllAuthorizer)
+    : Promise.reject(new HttpProblemError(401, 'Who are you?', 'invalid token'));
 
 it('signs in and out by its own forms, with the Origin that a browser gives them', async () => {
   const browser = await openBrowser();
-  const { http, pages } = await serve(crowd(3), 0, 'e', access, untried, true);
+  const { http, pages } = await serveWebUi(fakeViewWithMemcacheds(3), 0, 'e', access, unavailableDryRun, true);
   onTestFinished(async () => {
     await browser.close();
     pages.close();
     await http.close(0);
   });
-  const { page } = await pageOn(browser);
+  const { page } = await openMonitoredPage(browser);
   const signIn = page.locator('form[action="/sign-in"]');
   const signOut = page.locator('form[action="/sign-out"]');
   const token = signIn.getByLabel(/\S/);
@@ -31,7 +38,7 @@ it('signs in and out by its own forms, with the Origin that a browser gives them
   expect(await signOut.count()).toBe(0);
   await token.fill('good');
   expect(await submit(signIn)).toContain('cache-00000');
-  expect(await axe(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   await submit(signOut);
   await page.goto(http.url);
   expect(page.url()).toBe(`${http.url}/sign-in`);

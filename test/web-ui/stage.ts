@@ -4,19 +4,24 @@ import axeCore from 'axe-core';
 import { chromium, type Browser, type BrowserContext, type Page } from 'playwright-core';
 import { Registry } from 'prom-client';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { crdFor } from '../../src/machines/engine/documents/crd.ts';
-import type { Kind } from '../../src/machines/engine/kind.ts';
-import { GROUP, VERSION } from '../../src/machines/engine/resource.ts';
-import { defaultSettings } from '../../src/machines/engine/settings.ts';
+import { buildCrd } from '../../src/machines/engine/documents/crd.ts';
+import type { KindDefinition } from '../../src/machines/engine/kind.ts';
+import { API_GROUP, API_VERSION } from '../../src/machines/engine/resource.ts';
+import { defaultOperatorConfig } from '../../src/machines/engine/settings.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { createOperator, type Operator } from '../../src/runtime/operator.ts';
-import { serveHttp, type HttpServer } from '../../src/runtime/serving/http.ts';
+import { startHealthAndMetricsServer, type HttpServer } from '../../src/runtime/serving/http.ts';
 import type { OperatorView } from '../../src/runtime/serving/view.ts';
 import { systemClock, systemRandom } from '../../src/runtime/system.ts';
-import { startWorld, type World } from '../../src/sandbox/world.ts';
-import { dryRunBy, everybody, type Access, type DryRun } from '../../src/web/access/access.ts';
-import { mountWeb } from '../../src/web/web.ts';
-import { silent } from '../support/cloud.ts';
+import { startSimulatedCluster, type SimulatedCluster } from '../../src/sandbox/world.ts';
+import {
+  createDryRunPatch,
+  loopbackAuthenticator,
+  type RequestAuthenticator,
+  type DryRunPatch,
+} from '../../src/web/access/access.ts';
+import { mountWebUiAndApi } from '../../src/web/web.ts';
+import { silentLogger } from '../support/cloud.ts';
 
 const chromiumPath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 const folder = join(import.meta.dirname, '..', '..', 'visualizations');
@@ -34,10 +39,10 @@ export async function openBrowser(): Promise<Browser> {
 }
 
 /** A page that remembers what went wrong on it. */
-export async function pageOn(
+export async function openMonitoredPage(
   browser: Browser,
   options: Parameters<Browser['newContext']>[0] = {},
-): Promise<{ page: Page; context: BrowserContext; troubles: string[] }> {
+): Promise<{ page: Page; context: BrowserContext; pageErrors: string[] }> {
   const context = await browser.newContext({
     viewport: { width: 1280, height: 900 },
     acceptDownloads: true,
@@ -45,16 +50,16 @@ export async function pageOn(
   });
   const page = await context.newPage();
   page.setDefaultTimeout(waitLimitMs);
-  const troubles: string[] = [];
+  const pageErrors: string[] = [];
   page.on('console', (message) => {
-    if (['error', 'warning'].includes(message.type())) troubles.push(message.text());
+    if (['error', 'warning'].includes(message.type())) pageErrors.push(message.text());
   });
-  page.on('pageerror', (error) => troubles.push(error.message));
+  page.on('pageerror', (error) => pageErrors.push(error.message));
   page.on('request', (request) => {
     const url = new URL(request.url());
-    if (url.hostname !== '127.0.0.1' && url.protocol !== 'data:') troubles.push(`a request to ${request.url()}`);
+    if (url.hostname !== '127.0.0.1' && url.protocol !== 'data:') pageErrors.push(`a request to ${request.url()}`);
   });
-  return { page, context, troubles };
+  return { page, context, pageErrors };
 }
 
 /** Waits until the page is connected to the event stream. */
@@ -63,12 +68,12 @@ export function waitUntilLive(page: Page): Promise<void> {
 }
 
 /** Returns the integers in a text, in order. */
-export function numbersIn(text: string | null): number[] {
+export function extractIntegers(text: string | null): number[] {
   return (text?.match(/\d+/g) ?? []).map(Number);
 }
 
 /** axe-core's findings, in a line each. */
-export async function axe(page: Page): Promise<string[]> {
+export async function findAccessibilityViolations(page: Page): Promise<string[]> {
   // The page's CSP blocks script tags, but not evaluated code.
   await page.evaluate(axeCore.source);
   return page.evaluate(async () => {
@@ -83,41 +88,52 @@ export async function axe(page: Page): Promise<string[]> {
 }
 
 /** The real operator on a simulated cluster, with its pages, in this process. */
-export class Stage {
-  readonly world: World;
+export class WebUiHarness {
+  readonly world: SimulatedCluster;
   readonly operator: Operator;
   #http: HttpServer;
   #pages: { close: () => void };
   #epoch = 1;
-  access: Access = everybody;
+  access: RequestAuthenticator = loopbackAuthenticator;
 
-  private constructor(world: World, operator: Operator, http: HttpServer, pages: { close: () => void }) {
+  private constructor(world: SimulatedCluster, operator: Operator, http: HttpServer, pages: { close: () => void }) {
     this.world = world;
     this.operator = operator;
     this.#http = http;
     this.#pages = pages;
   }
 
-  static async open(): Promise<Stage> {
-    const world = startWorld({ clock: systemClock, random: systemRandom, delays: 'real-looking', speed: () => 20 });
+  static async open(): Promise<WebUiHarness> {
+    const world = startSimulatedCluster({
+      clock: systemClock,
+      random: systemRandom,
+      delays: 'real-looking',
+      speed: () => 20,
+    });
     const admin = world.client({ manager: 'kubectl' });
     for (const name of ['openstack', 'operator'])
       await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
-    for (const kind of kinds) await admin.create(Builtin.CustomResourceDefinition, crdFor(kind));
+    for (const kind of kinds) await admin.create(Builtin.CustomResourceDefinition, buildCrd(kind));
     const operator = await createOperator({
       client: world.client(),
       clock: systemClock,
       random: systemRandom,
       kinds,
-      settings: defaultSettings,
+      settings: defaultOperatorConfig,
       identity: 'stage',
       ownNamespace: 'operator',
-      log: silent,
+      log: silentLogger,
     });
-    void operator.lead();
-    const served = await serve(operator.view, 0, 'e1', (request) => stage.access(request), dryRunBy(admin));
-    const stage: Stage = new Stage(world, operator, served.http, served.pages);
-    return stage;
+    void operator.runAsLeader();
+    const served = await serveWebUi(
+      operator.view,
+      0,
+      'e1',
+      (request) => harness.access(request),
+      createDryRunPatch(admin),
+    );
+    const harness: WebUiHarness = new WebUiHarness(world, operator, served.http, served.pages);
+    return harness;
   }
 
   get url(): string {
@@ -126,7 +142,7 @@ export class Stage {
 
   apply(kind: string, name = kind.toLowerCase(), spec: object = {}, metadata: object = {}): Promise<KubeObject> {
     return this.world.client({ manager: 'kubectl' }).apply(typeOf(kind), {
-      apiVersion: `${GROUP}/${VERSION}`,
+      apiVersion: `${API_GROUP}/${API_VERSION}`,
       kind,
       metadata: { namespace: 'openstack', name, ...metadata },
       spec,
@@ -137,10 +153,10 @@ export class Stage {
     return this.world.api.find(typeOf(kind), { namespace: 'openstack', name });
   }
 
-  async bringUp(): Promise<void> {
+  async deployKeystone(): Promise<void> {
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await this.apply(kind);
-    await until('all is Ready', () =>
-      ['MariaDB', 'Memcached', 'Keystone'].every((kind) => stateOf(this.cr(kind)) === 'Ready'),
+    await waitUntil('all is Ready', () =>
+      ['MariaDB', 'Memcached', 'Keystone'].every((kind) => getMachineState(this.cr(kind)) === 'Ready'),
     );
   }
 
@@ -162,14 +178,14 @@ export class Stage {
     return port;
   }
 
-  async openHttp(port: number, isNew: boolean): Promise<void> {
-    if (isNew) this.#epoch += 1;
-    const served = await serve(
+  async openHttp(port: number, isNewProcess: boolean): Promise<void> {
+    if (isNewProcess) this.#epoch += 1;
+    const served = await serveWebUi(
       this.operator.view,
       port,
       `e${this.#epoch}`,
       (request) => this.access(request),
-      dryRunBy(this.world.client()),
+      createDryRunPatch(this.world.client()),
     );
     this.#http = served.http;
     this.#pages = served.pages;
@@ -188,32 +204,40 @@ export class Stage {
 }
 
 /** Where there is no API server to ask. */
-export const untried: DryRun = () => Promise.reject(new Error('there is no API server'));
+export const unavailableDryRun: DryRunPatch = () => Promise.reject(new Error('there is no API server'));
 
-export async function serve(
+export async function serveWebUi(
   view: OperatorView,
   port: number,
   epoch: string,
-  access: Access,
-  dryRun = untried,
+  access: RequestAuthenticator,
+  dryRun = unavailableDryRun,
   signsIn = false,
 ): Promise<{ http: HttpServer; pages: { close: () => void } }> {
   let pages = { close: (): void => {} };
-  const http = await serveHttp({
+  const http = await startHealthAndMetricsServer({
     clock: systemClock,
     port,
     health: {},
     readiness: {},
     metrics: new Registry(),
     mount: (app) =>
-      (pages = mountWeb(app, { view, clock: systemClock, access, dryRunFor: () => dryRun, epoch, folder, signsIn })),
+      (pages = mountWebUiAndApi(app, {
+        view,
+        clock: systemClock,
+        authenticate: access,
+        dryRunFor: () => dryRun,
+        epoch,
+        folder,
+        requiresSignIn: signsIn,
+      })),
   });
   return { http, pages };
 }
 
 /** So many Memcacheds, each a little different. */
-export function crowd(count: number): OperatorView {
-  const [first] = kinds.filter(({ declaration }) => declaration.kind === 'Memcached') as [Kind];
+export function fakeViewWithMemcacheds(count: number): OperatorView {
+  const [memcachedKind] = kinds.filter(({ declaration }) => declaration.kind === 'Memcached') as [KindDefinition];
   const states = ['Ready', 'Deployed', 'Pending'];
   const crs = Array.from({ length: count }, (_, index): KubeObject => {
     const state = states[index % 7 === 0 ? 1 + (index % 2) : 0] ?? 'Ready';
@@ -222,7 +246,7 @@ export function crowd(count: number): OperatorView {
       ? 'All steps are complete and healthy'
       : `Deployment/cache-${index}: 0 of 1 replicas available`;
     return {
-      apiVersion: `${GROUP}/${VERSION}`,
+      apiVersion: `${API_GROUP}/${API_VERSION}`,
       kind: 'Memcached',
       metadata: {
         name: `cache-${String(index).padStart(5, '0')}`,
@@ -251,11 +275,11 @@ export function crowd(count: number): OperatorView {
   return {
     kinds,
     now: () => systemClock.now(),
-    all: (kind) => (kind === first ? crs : []),
-    find: (kind, { name }) => (kind === first ? crs.find(({ metadata }) => metadata.name === name) : undefined),
-    children: () => [],
+    all: (kind) => (kind === memcachedKind ? crs : []),
+    find: (kind, { name }) => (kind === memcachedKind ? crs.find(({ metadata }) => metadata.name === name) : undefined),
+    managedResources: () => [],
     events: () => Promise.resolve([]),
-    look: () => Promise.resolve('nobody looks here'),
+    evaluate: () => Promise.resolve('nobody looks here'),
     subscribe: () => () => {},
   };
 }
@@ -266,14 +290,14 @@ function typeOf(name: string) {
   return kind.type;
 }
 
-export function stateOf(cr: KubeObject | undefined): string | undefined {
+export function getMachineState(cr: KubeObject | undefined): string | undefined {
   return (cr?.['status'] as { machine?: { state?: string } } | undefined)?.machine?.state;
 }
 
-export async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  const last = Date.now() + waitLimitMs;
-  while (!(await holds())) {
-    if (Date.now() > last) throw new Error(`it never came that ${what}`);
+export async function waitUntil(description: string, predicate: () => boolean | Promise<boolean>): Promise<void> {
+  const deadline = Date.now() + waitLimitMs;
+  while (!(await predicate())) {
+    if (Date.now() > deadline) throw new Error(`it never came that ${description}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }

@@ -1,36 +1,36 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { cliFor } from '../../../test/support/cli.ts';
-import { namespace, testCloud, type TestCloud } from '../../../test/support/cloud.ts';
+import { createTestCli } from '../../../test/support/cli.ts';
+import { namespace, createTestCluster, type TestCluster } from '../../../test/support/cloud.ts';
 import { mentions } from '../../../test/support/messages.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
-import type { Cli } from '../cli.ts';
-import { run } from '../run.ts';
+import type { CliEnvironment } from '../cli.ts';
+import { runCli } from '../run.ts';
 
-let cloud: TestCloud;
+let cloud: TestCluster;
 let out: string;
 let err: string;
-let says: boolean;
-let cli: Cli;
+let isConfirmed: boolean;
+let cli: CliEnvironment;
 
 beforeEach(async () => {
-  cloud = await testCloud();
-  [out, err, says] = ['', '', false];
-  cli = cliFor({ client: cloud.admin, clock: cloud.clock, namespace }, (text) => void (out += text), {
-    ask: () => Promise.resolve(says),
-    complain: (text) => void (err += text),
+  cloud = await createTestCluster();
+  [out, err, isConfirmed] = ['', '', false];
+  cli = createTestCli({ client: cloud.admin, clock: cloud.clock, namespace }, (text) => void (out += text), {
+    prompt: () => Promise.resolve(isConfirmed),
+    printError: (text) => void (err += text),
   });
   await cloud.apply('MariaDB', 'mariadb');
 });
 
-async function say(...args: string[]): Promise<number> {
+async function runCommand(...args: string[]): Promise<number> {
   [out, err] = ['', ''];
-  return run(args, cli);
+  return runCli(args, cli);
 }
 
 /** An object that bears our labels, as a backup tool would put it back, or a stranger. */
-function there(type: ResourceType, name: string, metadata: object = {}): Promise<KubeObject> {
+function createLabeledObject(type: ResourceType, name: string, metadata: object = {}): Promise<KubeObject> {
   const labels = { 'app.kubernetes.io/managed-by': 'openstack-operator' };
-  const spec = type === Builtin.PersistentVolumeClaim ? { spec: claim } : {};
+  const spec = type === Builtin.PersistentVolumeClaim ? { spec: claimSpec } : {};
   return cloud.admin.create(type, {
     apiVersion: 'v1',
     kind: type.kind,
@@ -39,19 +39,19 @@ function there(type: ResourceType, name: string, metadata: object = {}): Promise
   });
 }
 
-const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+const claimSpec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
 
-function marked(owner: string, proof?: string): object {
+function ownerAnnotations(owner: string, signature?: string): object {
   return {
     annotations: {
       'openstack.k8s.io/owner': owner,
-      ...(proof === undefined ? {} : { 'openstack.k8s.io/signature': proof }),
+      ...(signature === undefined ? {} : { 'openstack.k8s.io/signature': signature }),
     },
   };
 }
 
 /** What the operator says of it. */
-async function stuckOn(message: string): Promise<void> {
+async function reportNameConflict(message: string): Promise<void> {
   const condition = {
     type: 'Stalled',
     status: 'True',
@@ -71,27 +71,35 @@ async function stuckOn(message: string): Promise<void> {
   );
 }
 
-const adopted = () => cloud.cr('MariaDB', 'mariadb')?.metadata.annotations?.['openstack.k8s.io/adopt'];
+const adoptAnnotation = () => cloud.cr('MariaDB', 'mariadb')?.metadata.annotations?.['openstack.k8s.io/adopt'];
 
 describe('kubectl openstack adopt', () => {
   it('shows what is in the way, and has nothing taken over before somebody says yes', async () => {
-    const root = await there(Builtin.Secret, 'mariadb-root-password');
-    await stuckOn('Secret/mariadb-root-password already exists and has no valid ownership signature');
-    expect(await say('adopt', 'mariadb/mariadb')).toBe(1);
-    expect(out).toContain(root.metadata.uid);
+    const rootSecret = await createLabeledObject(Builtin.Secret, 'mariadb-root-password');
+    await reportNameConflict('Secret/mariadb-root-password already exists and has no valid ownership signature');
+    expect(await runCommand('adopt', 'mariadb/mariadb')).toBe(1);
+    expect(out).toContain(rootSecret.metadata.uid);
     expect(out).toContain('Secret/mariadb-root-password');
-    expect([err, adopted()]).toEqual([expect.stringContaining('--yes'), undefined]);
+    expect([err, adoptAnnotation()]).toEqual([expect.stringContaining('--yes'), undefined]);
   });
 
   it('has it taken over by its uid, with the others that say they are of this resource and bear no proof', async () => {
-    const root = await there(Builtin.Secret, 'mariadb-root-password', marked('MariaDB/mariadb'));
-    const data = await there(Builtin.PersistentVolumeClaim, 'data-mariadb-0', marked('MariaDB/mariadb'));
-    await there(Builtin.Secret, 'keystone-db-password', marked('Keystone/keystone'));
-    await there(Builtin.Secret, 'mariadb-proven', marked('MariaDB/mariadb', 'key1:abc'));
-    await stuckOn('Secret/mariadb-root-password already exists and has no valid ownership signature');
-    expect(await say('adopt', 'mariadb', '--yes')).toBe(0);
-    expect(adopted()).toBe(
-      `Secret/mariadb-root-password=${root.metadata.uid},PersistentVolumeClaim/data-mariadb-0=${data.metadata.uid}`,
+    const rootSecret = await createLabeledObject(
+      Builtin.Secret,
+      'mariadb-root-password',
+      ownerAnnotations('MariaDB/mariadb'),
+    );
+    const dataClaim = await createLabeledObject(
+      Builtin.PersistentVolumeClaim,
+      'data-mariadb-0',
+      ownerAnnotations('MariaDB/mariadb'),
+    );
+    await createLabeledObject(Builtin.Secret, 'keystone-db-password', ownerAnnotations('Keystone/keystone'));
+    await createLabeledObject(Builtin.Secret, 'mariadb-proven', ownerAnnotations('MariaDB/mariadb', 'key1:abc'));
+    await reportNameConflict('Secret/mariadb-root-password already exists and has no valid ownership signature');
+    expect(await runCommand('adopt', 'mariadb', '--yes')).toBe(0);
+    expect(adoptAnnotation()).toBe(
+      `Secret/mariadb-root-password=${rootSecret.metadata.uid},PersistentVolumeClaim/data-mariadb-0=${dataClaim.metadata.uid}`,
     );
     expect(out.trimEnd().split('\n').at(-1)).toMatch(
       mentions('MariaDB/mariadb', 'Secret/mariadb-root-password', 'PersistentVolumeClaim/data-mariadb-0'),
@@ -99,24 +107,28 @@ describe('kubectl openstack adopt', () => {
   });
 
   it('hands the object over, for which one needs the right to change it', async () => {
-    await there(Builtin.Secret, 'mariadb-root-password');
-    await stuckOn('Secret/mariadb-root-password already exists and has no valid ownership signature');
-    expect(await say('adopt', 'mariadb/mariadb')).toBe(1);
+    await createLabeledObject(Builtin.Secret, 'mariadb-root-password');
+    await reportNameConflict('Secret/mariadb-root-password already exists and has no valid ownership signature');
+    expect(await runCommand('adopt', 'mariadb/mariadb')).toBe(1);
     const annotations = () => cloud.get(Builtin.Secret, 'mariadb-root-password')?.metadata.annotations;
     expect(annotations()).toBeUndefined();
-    expect(await say('adopt', 'mariadb/mariadb', '--yes')).toBe(0);
+    expect(await runCommand('adopt', 'mariadb/mariadb', '--yes')).toBe(0);
     expect(annotations()).toEqual({ 'openstack.k8s.io/allow-adoption-by': 'MariaDB/mariadb' });
   });
 
   it('takes those of one lost key together', async () => {
-    await there(Builtin.Secret, 'mariadb-root-password', marked('MariaDB/mariadb', 'lost:abc'));
-    await there(Builtin.PersistentVolumeClaim, 'data-mariadb-0', marked('MariaDB/mariadb', 'lost:def'));
-    await there(Builtin.Secret, 'mariadb-proven', marked('MariaDB/mariadb', 'mine:abc'));
-    await stuckOn('Secret/mariadb-root-password was signed with a different key');
-    says = true;
-    expect(await say('adopt', 'mariadb/mariadb')).toBe(0);
+    await createLabeledObject(Builtin.Secret, 'mariadb-root-password', ownerAnnotations('MariaDB/mariadb', 'lost:abc'));
+    await createLabeledObject(
+      Builtin.PersistentVolumeClaim,
+      'data-mariadb-0',
+      ownerAnnotations('MariaDB/mariadb', 'lost:def'),
+    );
+    await createLabeledObject(Builtin.Secret, 'mariadb-proven', ownerAnnotations('MariaDB/mariadb', 'mine:abc'));
+    await reportNameConflict('Secret/mariadb-root-password was signed with a different key');
+    isConfirmed = true;
+    expect(await runCommand('adopt', 'mariadb/mariadb')).toBe(0);
     expect(
-      adopted()
+      adoptAnnotation()
         ?.split(',')
         .map((part) => part.split('=')[0]),
     ).toEqual(['Secret/mariadb-root-password', 'PersistentVolumeClaim/data-mariadb-0']);
@@ -125,17 +137,19 @@ describe('kubectl openstack adopt', () => {
   it('never takes what another controls', async () => {
     const other = await cloud.apply('Memcached', 'memcached');
     const owner = { apiVersion: other.apiVersion, kind: 'Memcached', name: 'memcached', uid: other.metadata.uid };
-    await there(Builtin.Secret, 'mariadb-root-password', { ownerReferences: [{ ...owner, controller: true }] });
-    await stuckOn('Secret/mariadb-root-password belongs to Memcached/memcached');
-    expect(await say('adopt', 'mariadb/mariadb', '--yes')).toBe(1);
+    await createLabeledObject(Builtin.Secret, 'mariadb-root-password', {
+      ownerReferences: [{ ...owner, controller: true }],
+    });
+    await reportNameConflict('Secret/mariadb-root-password belongs to Memcached/memcached');
+    expect(await runCommand('adopt', 'mariadb/mariadb', '--yes')).toBe(1);
     expect(out).toMatch(/Secret\/mariadb-root-password .*Memcached\/memcached/);
-    expect(adopted()).toBeUndefined();
+    expect(adoptAnnotation()).toBeUndefined();
   });
 
   it('says so where nothing is in the way', async () => {
-    await there(Builtin.Secret, 'mariadb-root-password', marked('MariaDB/mariadb'));
-    expect(await say('adopt', 'mariadb/mariadb', '--yes')).toBe(0);
-    expect([out, adopted()]).toEqual([expect.stringContaining('MariaDB/mariadb'), undefined]);
+    await createLabeledObject(Builtin.Secret, 'mariadb-root-password', ownerAnnotations('MariaDB/mariadb'));
+    expect(await runCommand('adopt', 'mariadb/mariadb', '--yes')).toBe(0);
+    expect([out, adoptAnnotation()]).toEqual([expect.stringContaining('MariaDB/mariadb'), undefined]);
     expect(out).not.toContain('Secret/');
   });
 });

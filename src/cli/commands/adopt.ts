@@ -1,15 +1,22 @@
 import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
 import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
-import { plain } from '../../kube/plain.ts';
+import { sanitizeForTerminal } from '../../kube/plain.ts';
 import { Annotation } from '../../machines/engine/annotations.ts';
-import { storedStatus } from '../../machines/engine/status/stored.ts';
-import type { Cli } from '../cli.ts';
-import type { Entry } from '../cloud.ts';
-import { CommandError, confirm, ExitCode, yesOption, type CommandContext, type CommandDefinition } from '../command.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored.ts';
+import type { CliEnvironment } from '../cli.ts';
+import type { ResourceEntry } from '../cloud.ts';
+import {
+  CommandError,
+  requireConfirmation,
+  ExitCode,
+  yesOption,
+  type CommandContext,
+  type CommandDefinition,
+} from '../command.ts';
 import { loadResource, resourceArgument } from '../resources.ts';
-import { childTypes, listOurs, ownerOf } from '../held.ts';
-import { span, table } from '../text.ts';
+import { managedObjectTypes, listManagedObjects, getAnnotatedOwner } from '../held.ts';
+import { formatDuration, formatTable } from '../text.ts';
 
 export const adoptCommand: CommandDefinition<{ yes: boolean }> = {
   name: 'adopt',
@@ -23,59 +30,71 @@ export const adoptCommand: CommandDefinition<{ yes: boolean }> = {
   run: async (context, { yes }) => adopt((await loadResource(context, 'text')).entry, context, yes),
 };
 
-async function adopt(entry: Entry, { cli, client }: CommandContext, isConfirmed: boolean): Promise<number> {
+async function adopt(entry: ResourceEntry, { cli, client }: CommandContext, isConfirmed: boolean): Promise<number> {
   const { kind, name } = entry.summary;
-  const found = await inTheWay(entry, cli, client);
-  if (found.length === 0) {
-    cli.print(plain(`${kind}/${name} has no name conflicts. There is nothing to adopt.\n`));
+  const conflicts = await findConflictingObjects(entry, cli, client);
+  if (conflicts.length === 0) {
+    cli.print(sanitizeForTerminal(`${kind}/${name} has no name conflicts. There is nothing to adopt.\n`));
     return ExitCode.success;
   }
-  cli.print(foundText(found, cli.clock.now()));
-  const free = found.filter((object) => controllerOf(object) === undefined);
-  if (free.length === 0) {
+  cli.print(formatConflictTable(conflicts, cli.clock.now()));
+  const adoptable = conflicts.filter((object) => getControllerName(object) === undefined);
+  if (adoptable.length === 0) {
     const message = `The listed objects cannot be adopted, because another controller owns them. Delete the objects, or recreate ${kind}/${name} with a different name.`;
     throw new CommandError(message, ExitCode.incomplete);
   }
-  await confirm(cli, isConfirmed, plain(`Let ${kind}/${name} adopt ${free.map(label).join(', ')} with their data?`));
-  for (const object of free) {
-    const type = typesOf(cli).find((candidate) => candidate.kind === object.kind);
+  await requireConfirmation(
+    cli,
+    isConfirmed,
+    sanitizeForTerminal(`Let ${kind}/${name} adopt ${adoptable.map(kindAndName).join(', ')} with their data?`),
+  );
+  for (const object of adoptable) {
+    const type = listKnownTypes(cli).find((candidate) => candidate.kind === object.kind);
     const metadata = { uid: object.metadata.uid, annotations: { [Annotation.allowAdoptionBy]: `${kind}/${name}` } };
     if (type !== undefined) await client.mergePatch(type, refOf(object), { metadata });
   }
-  const value = free.map((object) => `${label(object)}=${object.metadata.uid ?? ''}`).join(',');
+  const value = adoptable.map((object) => `${kindAndName(object)}=${object.metadata.uid ?? ''}`).join(',');
   await client.mergePatch(entry.kind.type, refOf(entry.cr), {
     metadata: { annotations: { [Annotation.adopt]: value } },
   });
-  cli.print(plain(`Requested that ${kind}/${name} adopt ${free.map(label).join(', ')}.\n`));
+  cli.print(sanitizeForTerminal(`Requested that ${kind}/${name} adopt ${adoptable.map(kindAndName).join(', ')}.\n`));
   return ExitCode.success;
 }
 
 /** Those that its status names, and those that say they are its own and bear no proof, or one of the same lost key. */
-async function inTheWay(entry: Entry, cli: Cli, client: KubeClient): Promise<KubeObject[]> {
+async function findConflictingObjects(
+  entry: ResourceEntry,
+  cli: CliEnvironment,
+  client: KubeClient,
+): Promise<KubeObject[]> {
   const { namespace, kind, name } = entry.summary;
-  const { conditions = [], cause } = storedStatus(entry.cr) ?? {};
+  const { conditions = [], cause } = readStoredStatus(entry.cr) ?? {};
   // Only a resource that is in trouble: what lacks a proof on others gets it by itself.
   if (!conditions.some(({ reason }) => reason === 'NameConflict')) return [];
-  const told = new Set(cause?.reason === 'NameConflict' ? [`${cause.kind}/${cause.name}`] : []);
-  const live = await Promise.all([...told].map((ref) => read(client, typesOf(cli), namespace, ref)));
-  const stuck = live.flatMap((object) => object ?? []);
-  const lostKeys = new Set(stuck.flatMap((object) => keyOf(object) ?? []));
-  const marked = (await Promise.all(childTypes.map((type) => listOurs(client, type, namespace)))).flat();
-  const like = marked.filter(
-    (object) =>
-      ownerOf(object) === `${kind}/${name}` &&
-      controllerOf(object) === undefined &&
-      !told.has(label(object)) &&
-      (keyOf(object) === undefined || lostKeys.has(keyOf(object) ?? '')),
+  const reportedRefs = new Set(cause?.reason === 'NameConflict' ? [`${cause.kind}/${cause.name}`] : []);
+  const live = await Promise.all(
+    [...reportedRefs].map((ref) => readMetadata(client, listKnownTypes(cli), namespace, ref)),
   );
-  return [...stuck, ...like];
+  const reported = live.flatMap((object) => object ?? []);
+  const unknownKeyIds = new Set(reported.flatMap((object) => getSigningKeyId(object) ?? []));
+  const managedObjects = (
+    await Promise.all(managedObjectTypes.map((type) => listManagedObjects(client, type, namespace)))
+  ).flat();
+  const related = managedObjects.filter(
+    (object) =>
+      getAnnotatedOwner(object) === `${kind}/${name}` &&
+      getControllerName(object) === undefined &&
+      !reportedRefs.has(kindAndName(object)) &&
+      (getSigningKeyId(object) === undefined || unknownKeyIds.has(getSigningKeyId(object) ?? '')),
+  );
+  return [...reported, ...related];
 }
 
-function typesOf({ kinds }: Cli): readonly ResourceType[] {
-  return kinds.flatMap((kind) => [kind, ...kind.children]).map(({ type }) => type);
+function listKnownTypes({ kinds }: CliEnvironment): readonly ResourceType[] {
+  return kinds.flatMap((kind) => [kind, ...kind.managedResources]).map(({ type }) => type);
 }
 
-async function read(
+async function readMetadata(
   client: KubeClient,
   types: readonly ResourceType[],
   namespace: string,
@@ -94,31 +113,31 @@ async function read(
 }
 
 /** Which operator's key made the proof that it bears. */
-function keyOf({ metadata }: KubeObject): string | undefined {
+function getSigningKeyId({ metadata }: KubeObject): string | undefined {
   return metadata.annotations?.[Annotation.proof]?.split(':')[0];
 }
 
-function controllerOf({ metadata }: KubeObject): string | undefined {
+function getControllerName({ metadata }: KubeObject): string | undefined {
   const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
   return owner === undefined ? undefined : `${owner.kind}/${owner.name}`;
 }
 
-function foundText(found: readonly KubeObject[], now: number): string {
-  const rows = found.map((object) => {
+function formatConflictTable(conflicts: readonly KubeObject[], now: number): string {
+  const rows = conflicts.map((object) => {
     const { uid = '', creationTimestamp } = object.metadata;
-    const owner = controllerOf(object);
-    const mark = ownerOf(object);
-    const unverified = mark === undefined ? 'none' : `${mark} (no valid signature)`;
+    const owner = getControllerName(object);
+    const annotatedOwner = getAnnotatedOwner(object);
+    const unverified = annotatedOwner === undefined ? 'none' : `${annotatedOwner} (no valid signature)`;
     return [
-      `  ${label(object)}`,
+      `  ${kindAndName(object)}`,
       uid,
-      creationTimestamp === undefined ? '' : span(now - Date.parse(creationTimestamp)),
+      creationTimestamp === undefined ? '' : formatDuration(now - Date.parse(creationTimestamp)),
       owner === undefined ? unverified : `${owner} (controller)`,
     ];
   });
-  return table([['  CONFLICTING OBJECT', 'UID', 'AGE', 'OWNER'], ...rows]);
+  return formatTable([['  CONFLICTING OBJECT', 'UID', 'AGE', 'OWNER'], ...rows]);
 }
 
-function label({ kind, metadata }: KubeObject): string {
+function kindAndName({ kind, metadata }: KubeObject): string {
   return `${kind}/${metadata.name}`;
 }

@@ -3,12 +3,12 @@ import { createWriteStream } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { Argument, Option } from 'commander';
 import { Builtin, refOf } from '../../kube/object.ts';
-import { plain } from '../../kube/plain.ts';
+import { sanitizeForTerminal } from '../../kube/plain.ts';
 import { Annotation, Label } from '../../machines/engine/annotations.ts';
-import { isReady } from '../../machines/parts/pods/pods.ts';
-import { Misuse } from '../../misuse.ts';
-import type { Cli } from '../cli.ts';
-import { pickBehind } from '../cloud.ts';
+import { isPodReady } from '../../machines/parts/pods/pods.ts';
+import { UsageError } from '../../misuse.ts';
+import type { CliEnvironment } from '../cli.ts';
+import { selectResourceOfKind } from '../cloud.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { loadResources } from '../resources.ts';
 
@@ -19,7 +19,7 @@ import { loadResources } from '../resources.ts';
  * `mariadb --one-database` runs every statement that follows the selected database, up to the next USE. A USE therefore
  * precedes each DROP DATABASE. Otherwise, restoring one database would drop others.
  */
-const dump = `own=--defaults-file=/etc/mariadb/local.cnf
+const dumpScript = `own=--defaults-file=/etc/mariadb/local.cnf
 names=$(mariadb $own -BNe "SELECT schema_name FROM information_schema.schemata WHERE schema_name NOT IN ('information_schema', 'performance_schema', 'mysql', 'sys')")
 [ -n "$names" ] || { echo 'The server has no databases to back up.' >&2; exit 1; }
 mariadb-dump $own --single-transaction --quick --routines --add-drop-database --databases $names |
@@ -29,7 +29,7 @@ mariadb-dump $own --single-transaction --quick --routines --add-drop-database --
  * The last line of a complete dump. The exit code is not sufficient, because `kubectl exec` can truncate its output and still
  * exit with code 0 (kubernetes/kubernetes#124571). Line breaks in data are escaped, so a row cannot imitate this line.
  */
-const trailer = /\n-- Dump completed on [^\n]+\n$/;
+const dumpTrailer = /\n-- Dump completed on [^\n]+\n$/;
 
 export const backupCommand: CommandDefinition<{ file?: string }> = {
   name: 'backup',
@@ -55,33 +55,33 @@ export const backupCommand: CommandDefinition<{ file?: string }> = {
 
 async function backup(context: CommandContext, { file }: { file?: string }): Promise<number> {
   const { cli, client, kubectlFlags } = context;
-  if (file === undefined && cli.isTerminal) throw new Misuse('Specify an output file, such as --file cloud.sql.');
+  if (file === undefined && cli.isTerminal) throw new UsageError('Specify an output file, such as --file cloud.sql.');
   const { all } = await loadResources(context, 'file');
-  const { cr, kind, summary } = pickBehind(context, all, 'MariaDB');
+  const { cr, kind, summary } = selectResourceOfKind(context, all, 'MariaDB');
   const { namespace, name } = summary;
   const labelSelector = Object.entries({ [Label.instance]: name, [Label.name]: 'mariadb', [Label.component]: 'server' })
     .map((label) => label.join('='))
     .join();
   const { items } = await client.list(Builtin.Pod, { namespace, labelSelector });
-  const pod = items.find(isReady);
+  const pod = items.find(isPodReady);
   if (pod === undefined) {
     const message = `MariaDB/${name} has no ready Pod. To find the cause, run: kubectl openstack why -n ${namespace} mariadb/${name}`;
     throw new CommandError(message, ExitCode.incomplete);
   }
-  const at = new Date(cli.clock.now()).toISOString();
-  const exec = ['exec', '-n', namespace, pod.metadata.name, '-c', 'mariadb', '--', 'sh', '-ec', dump];
+  const backupTime = new Date(cli.clock.now()).toISOString();
+  const exec = ['exec', '-n', namespace, pod.metadata.name, '-c', 'mariadb', '--', 'sh', '-ec', dumpScript];
   const args = [...kubectlFlags, ...exec];
-  const saved = file === undefined ? cli.download(args).then(findProblem) : saveToFile(cli, args, file);
+  const saved = file === undefined ? cli.download(args).then(findDumpProblem) : saveToFile(cli, args, file);
   const problem = await saved.catch((error: Error) => error.message);
   if (problem !== undefined) {
     const result = file === undefined ? 'Discard the output' : `${file} is unchanged. Fix the cause`;
     const message = `The backup failed (${problem}). ${result} and run the command again.`;
     throw new CommandError(message, ExitCode.incomplete);
   }
-  await client.mergePatch(kind.type, refOf(cr), { metadata: { annotations: { [Annotation.backedUpAt]: at } } });
-  cli.complain(
-    plain(
-      `Backed up all databases of MariaDB/${name} as of ${at}.\n` +
+  await client.mergePatch(kind.type, refOf(cr), { metadata: { annotations: { [Annotation.backedUpAt]: backupTime } } });
+  cli.printError(
+    sanitizeForTerminal(
+      `Backed up all databases of MariaDB/${name} as of ${backupTime}.\n` +
         `The dump does not contain encryption keys. Also back up the Secrets in namespace ${namespace}. See docs/operate/backup.md.\n`,
     ),
   );
@@ -89,21 +89,21 @@ async function backup(context: CommandContext, { file }: { file?: string }): Pro
 }
 
 /** Replaces `file` only if the dump is complete. Returns the problem otherwise. */
-async function saveToFile(cli: Cli, args: readonly string[], file: string): Promise<string | undefined> {
-  const partial = `${file}.${process.pid}.partial`;
-  const output = createWriteStream(partial, { mode: 0o600 });
+async function saveToFile(cli: CliEnvironment, args: readonly string[], file: string): Promise<string | undefined> {
+  const partialPath = `${file}.${process.pid}.partial`;
+  const output = createWriteStream(partialPath, { mode: 0o600 });
   try {
     const [fd] = (await once(output, 'open')) as [number];
-    const problem = findProblem(await cli.download(args, Object.assign(output, { fd })));
-    if (problem === undefined) await rename(partial, file);
+    const problem = findDumpProblem(await cli.download(args, Object.assign(output, { fd })));
+    if (problem === undefined) await rename(partialPath, file);
     return problem;
   } finally {
     output.destroy();
-    await rm(partial, { force: true });
+    await rm(partialPath, { force: true });
   }
 }
 
-function findProblem({ code, tail }: { code: number; tail: string }): string | undefined {
+function findDumpProblem({ code, tail }: { code: number; tail: string }): string | undefined {
   if (code !== 0) return `kubectl exec exited with code ${code}`;
-  return trailer.test(tail) ? undefined : 'the output was truncated';
+  return dumpTrailer.test(tail) ? undefined : 'the output was truncated';
 }

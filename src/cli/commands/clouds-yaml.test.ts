@@ -1,45 +1,45 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { cliFor } from '../../../test/support/cli.ts';
-import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../../test/support/cloud.ts';
+import { createTestCli } from '../../../test/support/cli.ts';
+import { conditionOf, isReady, namespace, createTestCluster, type TestCluster } from '../../../test/support/cloud.ts';
 import { mentions } from '../../../test/support/messages.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import { ApiError } from '../../kube/errors.ts';
 import { Builtin } from '../../kube/object.ts';
-import { run } from '../run.ts';
+import { runCli } from '../run.ts';
 
-let cloud: TestCloud;
+let cloud: TestCluster;
 let client: KubeClient;
 let out: string;
 let err: string;
 
 beforeEach(async () => {
-  cloud = await testCloud();
+  cloud = await createTestCluster();
   client = cloud.admin;
 });
 
-async function say(...args: string[]): Promise<number> {
+async function runCloudsYaml(...args: string[]): Promise<number> {
   [out, err] = ['', ''];
   const complain = (text: string): void => void (err += text);
-  const cli = cliFor({ client, clock: cloud.clock }, (text) => void (out += text), { complain });
+  const cli = createTestCli({ client, clock: cloud.clock }, (text) => void (out += text), { printError: complain });
   let code: number | undefined;
-  const ended = run(['clouds-yaml', ...args], cli).then((ends) => (code = ends));
-  await cloud.clock.until(() => code !== undefined, 60_000);
-  return ended;
+  const finished = runCli(['clouds-yaml', ...args], cli).then((exitCode) => (code = exitCode));
+  await cloud.clock.advanceUntil(() => code !== undefined, 60_000);
+  return finished;
 }
 
-async function bringUp(spec: object = {}): Promise<void> {
+async function deployKeystone(spec: object = {}): Promise<void> {
   await cloud.start();
   for (const kind of ['MariaDB', 'Memcached', 'Keystone'])
     await cloud.apply(kind, kind.toLowerCase(), kind === 'Keystone' ? spec : {});
-  await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
+  await cloud.clock.advanceUntil(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
 }
 
 /** As Keystones are where something leads in from outside. */
 function withPublicEndpoint(publicEndpoint: string): KubeClient {
   const { admin } = cloud;
-  const list = async (...asked: Parameters<KubeClient['list']>) => {
-    const found = await admin.list(...asked);
+  const list = async (...listArgs: Parameters<KubeClient['list']>) => {
+    const found = await admin.list(...listArgs);
     return {
       ...found,
       items: found.items.map((cr) => ({ ...cr, status: { ...(cr['status'] as object), publicEndpoint } })),
@@ -52,18 +52,18 @@ describe('kubectl openstack clouds-yaml', () => {
   it('prints how admin logs in to a control plane, called like that, and nothing else', async () => {
     await cloud.start();
     await cloud.apply('OpenStackControlPlane', 'cloud', { region: 'north', ovnNetwork: {} });
-    await cloud.clock.until(() => cloud.cr('OpenStackControlPlane', 'cloud')?.['status'] !== undefined, 60_000);
-    expect(await say()).toBe(1);
+    await cloud.clock.advanceUntil(() => cloud.cr('OpenStackControlPlane', 'cloud')?.['status'] !== undefined, 60_000);
+    expect(await runCloudsYaml()).toBe(1);
     expect([out, err]).toEqual(['', expect.stringContaining('Keystone')]);
 
-    await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'cloud-keystone')), 600_000);
+    await cloud.clock.advanceUntil(() => isReady(cloud.cr('Keystone', 'cloud-keystone')), 600_000);
     await cloud.clock.advance(60_000);
     const { data } = cloud.get(Builtin.Secret, 'cloud-keystone-admin-password') as { data?: Record<string, string> };
     const password = Buffer.from(data?.['password'] ?? '', 'base64').toString();
     expect(password).toHaveLength(32);
     const auth_url = `http://cloud-keystone-api.${namespace}.svc:5000/v3`;
-    for (const words of [[], ['cloud'], ['oscp/cloud'], ['cloud-keystone'], ['keystone/cloud-keystone']]) {
-      expect(await say(...words)).toBe(0);
+    for (const args of [[], ['cloud'], ['oscp/cloud'], ['cloud-keystone'], ['keystone/cloud-keystone']]) {
+      expect(await runCloudsYaml(...args)).toBe(0);
       expect(parse(out)).toEqual({
         clouds: {
           cloud: {
@@ -86,18 +86,18 @@ describe('kubectl openstack clouds-yaml', () => {
       expect(err).toContain(auth_url);
       expect(err).not.toContain(password);
     }
-    expect(await say('nova/cloud-nova')).toBe(3);
+    expect(await runCloudsYaml('nova/cloud-nova')).toBe(3);
   });
 
   it('takes the public address where there is one, unless told otherwise', async () => {
-    await bringUp();
+    await deployKeystone();
     client = withPublicEndpoint('https://keystone.example.org/v3');
-    expect(await say()).toBe(0);
+    expect(await runCloudsYaml()).toBe(0);
     expect(parse(out)).toMatchObject({
       clouds: { keystone: { auth: { auth_url: 'https://keystone.example.org/v3' }, interface: 'public' } },
     });
     expect(err).not.toMatch(/https?:/);
-    expect(await say('--internal')).toBe(0);
+    expect(await runCloudsYaml('--internal')).toBe(0);
     expect(parse(out)).toMatchObject({
       clouds: { keystone: { auth: { auth_url: 'http://keystone-api.default.svc:5000/v3' }, interface: 'internal' } },
     });
@@ -105,48 +105,48 @@ describe('kubectl openstack clouds-yaml', () => {
   });
 
   it('asks which, where there are several', async () => {
-    await bringUp();
+    await deployKeystone();
     await cloud.apply('Keystone', 'another');
-    expect(await say()).toBe(3);
+    expect(await runCloudsYaml()).toBe(3);
     expect(err).toContain('another, keystone');
-    expect(await say('nobody')).toBe(3);
+    expect(await runCloudsYaml('nobody')).toBe(3);
     expect(err).toMatch(mentions('nobody', 'mariadb/mariadb', 'memcached/memcached', 'keystone/another'));
-    expect(await say('another')).toBe(1);
+    expect(await runCloudsYaml('another')).toBe(1);
     expect(err).toMatch(mentions('Keystone/another', 'why -n default keystone/another'));
     expect(out).toBe('');
-    expect(await say('keystone')).toBe(0);
+    expect(await runCloudsYaml('keystone')).toBe(0);
   });
 
   it('is there while Keystone answers, though it is not Ready', async () => {
-    await bringUp({ replicas: 2 });
-    cloud.world.faults.begin('image-missing:keystone-api');
+    await deployKeystone({ replicas: 2 });
+    cloud.world.faults.inject('image-missing:keystone-api');
     await cloud.apply('Keystone', 'keystone', { replicas: 3 });
-    await cloud.clock.until(() => !isReady(cloud.cr('Keystone', 'keystone')), 60_000);
-    expect(await say()).toBe(0);
+    await cloud.clock.advanceUntil(() => !isReady(cloud.cr('Keystone', 'keystone')), 60_000);
+    expect(await runCloudsYaml()).toBe(0);
     await cloud.apply('Keystone', 'keystone', { replicas: 0 });
     const isAvailable = () => conditionOf(cloud.cr('Keystone', 'keystone'), 'Available')?.status === 'True';
-    await cloud.clock.until(() => !isAvailable(), 60_000);
-    expect(await say()).toBe(1);
+    await cloud.clock.advanceUntil(() => !isAvailable(), 60_000);
+    expect(await runCloudsYaml()).toBe(1);
     expect(err).toMatch(mentions('Keystone/keystone', 'Deployment/keystone-api', 'kubectl openstack why'));
   });
 
   it('says what is wrong with the Secret', async () => {
     const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name: 'mine' } };
     await client.create(Builtin.Secret, { ...secret, data: { password: Buffer.from('no: "1"').toString('base64') } });
-    await bringUp({ adminPasswordSecretName: 'mine' });
-    expect(await say()).toBe(0);
+    await deployKeystone({ adminPasswordSecretName: 'mine' });
+    expect(await runCloudsYaml()).toBe(0);
     expect(parse(out)).toMatchObject({ clouds: { keystone: { auth: { password: 'no: "1"' } } } });
 
     const { admin } = cloud;
     const get: typeof admin.get = (type, ...rest) =>
       type.kind === 'Secret' ? Promise.reject(new ApiError('Forbidden', 'no')) : admin.get(type, ...rest);
     client = { ...admin, get };
-    expect(await say()).toBe(3);
+    expect(await runCloudsYaml()).toBe(3);
     expect(err).toContain('Secret/mine');
 
     client = admin;
     await admin.delete(Builtin.Secret, { namespace, name: 'mine' });
-    expect(await say()).toBe(1);
+    expect(await runCloudsYaml()).toBe(1);
     expect(err).toMatch(mentions('Secret/mine', 'password', 'kubectl openstack why -n default keystone/keystone'));
     expect(out).toBe('');
   });

@@ -3,18 +3,18 @@ import { stringify } from 'yaml';
 import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
 import { Builtin, type KubeObject, type ObjectRef } from '../../kube/object.ts';
-import { plain } from '../../kube/plain.ts';
-import { storedStatus } from '../../machines/engine/status/stored.ts';
-import { adminPasswordIn } from '../../machines/parts/openstack/identity.ts';
-import type { Secured } from '../../machines/parts/spec.ts';
-import { messageOf } from '../../web/instances.ts';
-import { pickBehind } from '../cloud.ts';
+import { sanitizeForTerminal } from '../../kube/plain.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored.ts';
+import { keystoneAdminPasswordRef } from '../../machines/parts/openstack/identity.ts';
+import type { TlsSpec } from '../../machines/parts/spec.ts';
+import { getStatusMessage } from '../../web/instances.ts';
+import { selectResourceOfKind } from '../cloud.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { loadResources } from '../resources.ts';
-import { admin } from './verify/admin-pod.ts';
+import { adminUserIdentity } from './verify/admin-pod.ts';
 
 interface Keystone {
-  readonly spec: { readonly region: string; readonly adminPasswordSecretName?: string } & Secured;
+  readonly spec: { readonly region: string; readonly adminPasswordSecretName?: string } & TlsSpec;
   readonly status: { readonly apiEndpoint: string; readonly publicEndpoint?: string };
 }
 
@@ -34,10 +34,10 @@ export const cloudsYamlCommand: CommandDefinition<{ internal?: true }> = {
     new Option('--internal', 'Write the in-cluster Keystone URL to clouds.yaml, even if a public endpoint exists'),
   ],
   examples: { 'Create a clouds.yaml file for the OpenStack client': 'clouds-yaml -n openstack > clouds.yaml' },
-  run: (context, { internal }) => cloudsYaml(context, internal === true),
+  run: (context, { internal }) => printCloudsYaml(context, internal === true),
 };
 
-async function cloudsYaml(context: CommandContext, isInternal: boolean): Promise<number> {
+async function printCloudsYaml(context: CommandContext, isInternal: boolean): Promise<number> {
   const { cli, client } = context;
   const { all } = await loadResources(context, 'file');
   const notReady = (message: string): CommandError => new CommandError(message, ExitCode.incomplete);
@@ -45,39 +45,43 @@ async function cloudsYaml(context: CommandContext, isInternal: boolean): Promise
     throw notReady(
       'This namespace has no Keystone resource yet. To wait until it is created, run: kubectl openstack status --watch',
     );
-  const { cr, summary } = pickBehind(context, all, 'Keystone');
+  const { cr, summary } = selectResourceOfKind(context, all, 'Keystone');
   const { namespace, name, owner } = summary;
-  const remedy = `To find the cause, run: kubectl openstack why -n ${namespace} keystone/${name}`;
-  const stored = storedStatus(cr);
-  const lack = stored?.conditions.find(({ type, status }) => needed.includes(type) && status !== 'True');
-  if (stored === undefined || lack !== undefined)
-    throw notReady(`Keystone/${name} cannot authenticate users now: ${lack?.message ?? messageOf(summary)}\n${remedy}`);
+  const hint = `To find the cause, run: kubectl openstack why -n ${namespace} keystone/${name}`;
+  const stored = readStoredStatus(cr);
+  const unmetCondition = stored?.conditions.find(
+    ({ type, status }) => requiredConditions.includes(type) && status !== 'True',
+  );
+  if (stored === undefined || unmetCondition !== undefined)
+    throw notReady(
+      `Keystone/${name} cannot authenticate users now: ${unmetCondition?.message ?? getStatusMessage(summary)}\n${hint}`,
+    );
   const { spec, status } = cr as KubeObject & Keystone;
-  const { secret, key } = adminPasswordIn(name, spec);
-  const password = await valueIn(client, { namespace, name: secret }, key);
-  if (password === undefined) throw notReady(`Secret/${secret} does not exist or has no key '${key}'.\n${remedy}`);
+  const { secret, key } = keystoneAdminPasswordRef(name, spec);
+  const password = await readSecretValue(client, { namespace, name: secret }, key);
+  if (password === undefined) throw notReady(`Secret/${secret} does not exist or has no key '${key}'.\n${hint}`);
   const publicUrl = isInternal ? undefined : status.publicEndpoint;
   const url = publicUrl ?? status.apiEndpoint;
   const cloud = owner?.name ?? name;
   // Clients do not trust the CA of the in-cluster endpoint by default, so the file must name a CA bundle.
-  const isOwn = publicUrl === undefined && url.startsWith('https:');
-  const login = {
-    auth: { auth_url: url, ...admin, password },
+  const needsCaBundle = publicUrl === undefined && url.startsWith('https:');
+  const cloudConfig = {
+    auth: { auth_url: url, ...adminUserIdentity, password },
     region_name: spec.region,
     interface: publicUrl === undefined ? 'internal' : 'public',
     identity_api_version: 3,
-    ...(isOwn ? { cacert: `${cloud}.crt` } : {}),
+    ...(needsCaBundle ? { cacert: `${cloud}.crt` } : {}),
   };
-  cli.print(fileOf(cloud, login));
-  if (isOwn)
-    cli.complain(
-      plain(
+  cli.print(renderCloudsYaml(cloud, cloudConfig));
+  if (needsCaBundle)
+    cli.printError(
+      sanitizeForTerminal(
         `This clouds.yaml needs a CA certificate file. To create that file, run: kubectl get -n ${namespace} keystone/${name} -o jsonpath='{.status.certificate.caBundle}' >${cloud}.crt\n`,
       ),
     );
   if (publicUrl === undefined)
-    cli.complain(
-      plain(
+    cli.printError(
+      sanitizeForTerminal(
         `Note: ${url} is reachable only from inside the cluster. To run the OpenStack client in a Pod, see docs/tutorials/launch-an-instance.md.\n`,
       ),
     );
@@ -85,19 +89,19 @@ async function cloudsYaml(context: CommandContext, isInternal: boolean): Promise
 }
 
 /** It answers, and admin has the password of the Secret. What else it may wait for, when it is not Ready, is no hindrance. */
-const needed = ['Available', 'Bootstrapped'];
+const requiredConditions = ['Available', 'Bootstrapped'];
 
 /** The text of a clouds.yaml with one cloud. */
-export function fileOf(cloud: string, login: object): string {
+export function renderCloudsYaml(cloud: string, cloudConfig: object): string {
   // Python reads YAML 1.1, in which `no` and `1:30` are no texts, by the encoding of its machine.
   const style = { version: '1.1', defaultStringType: 'QUOTE_DOUBLE', defaultKeyType: 'PLAIN', lineWidth: 0 } as const;
-  return stringify({ clouds: { [cloud]: login } }, style).replaceAll(
+  return stringify({ clouds: { [cloud]: cloudConfig } }, style).replaceAll(
     /[^\n -~]/gu,
     (character) => `\\U${character.codePointAt(0)?.toString(16).padStart(8, '0')}`,
   );
 }
 
-async function valueIn(client: KubeClient, ref: ObjectRef, key: string): Promise<string | undefined> {
+async function readSecretValue(client: KubeClient, ref: ObjectRef, key: string): Promise<string | undefined> {
   try {
     const { data = {} } = await client.get<KubeObject & { data?: Record<string, string> }>(Builtin.Secret, ref);
     return data[key] === undefined ? undefined : Buffer.from(data[key], 'base64').toString();

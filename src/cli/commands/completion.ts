@@ -5,43 +5,43 @@
 import type { Command, Option } from 'commander';
 import { isApiError } from '../../kube/errors.ts';
 import { Builtin } from '../../kube/object.ts';
-import { rotatesOf } from '../../machines/engine/asked.ts';
-import type { Cli } from '../cli.ts';
-import { readCloud } from '../cloud.ts';
+import { listRotationTargets } from '../../machines/engine/asked.ts';
+import type { CliEnvironment } from '../cli.ts';
+import { listCustomResources } from '../cloud.ts';
 
-const script = '#!/bin/sh\nexec kubectl openstack __complete -- "$@"\n';
+const completionScript = '#!/bin/sh\nexec kubectl openstack __complete -- "$@"\n';
 
 /** Cobra's directives: the default behavior, which completes file names, and no file name completion. */
 const directive = { files: ':0', noFiles: ':4' };
 
-const installation = `
+const installationHelp = `
 Examples:
   # Enable completion. ~/.local/bin must be on your PATH.
   kubectl openstack completion > ~/.local/bin/kubectl_complete-openstack
   chmod +x ~/.local/bin/kubectl_complete-openstack`;
 
-export function addCompletionCommands(program: Command, cli: Cli): void {
+export function addCompletionCommands(program: Command, cli: CliEnvironment): void {
   program
     .command('completion')
     .summary('Print the shell completion script')
     .description(
       'Print the script that kubectl runs to complete the arguments of this plugin. The script works in any shell in which kubectl completion is enabled.',
     )
-    .addHelpText('after', installation)
-    .action(() => cli.print(script));
+    .addHelpText('after', installationHelp)
+    .action(() => cli.print(completionScript));
   program.command('__complete [words...]', { hidden: true }).action(async (words: readonly string[]) => {
     const [previous, current = ''] = [words.slice(0, -1), words.at(-1)];
     const candidates = await findCandidates(program, cli, previous, current);
     const matches = candidates.filter((candidate) => candidate.startsWith(current));
-    const last = previous.at(-1) === '--kubeconfig' ? directive.files : directive.noFiles;
-    cli.print([...matches, last, ''].join('\n'));
+    const completionDirective = previous.at(-1) === '--kubeconfig' ? directive.files : directive.noFiles;
+    cli.print([...matches, completionDirective, ''].join('\n'));
   });
 }
 
 /** Returns the possible values of the current word. A tab separates a value from its description. */
 async function findCandidates(
   program: Command,
-  cli: Cli,
+  cli: CliEnvironment,
   words: readonly string[],
   current: string,
 ): Promise<string[]> {
@@ -60,7 +60,7 @@ async function findCandidates(
   if (argument === 'resource') return listFromCluster(cli, words, 'resources');
   if (argument !== 'credential') return [];
   const kind = cli.kinds.find(({ type }) => args[0]?.toLowerCase().startsWith(`${type.kind.toLowerCase()}/`));
-  return kind === undefined ? [] : [...rotatesOf(kind)];
+  return kind === undefined ? [] : [...listRotationTargets(kind)];
 }
 
 function findOption(options: readonly Option[], word: string | undefined): Option | undefined {
@@ -69,9 +69,9 @@ function findOption(options: readonly Option[], word: string | undefined): Optio
 
 /** Returns an empty list if the request fails, because an error message would corrupt the command line. */
 async function listFromCluster(
-  cli: Cli,
+  cli: CliEnvironment,
   words: readonly string[],
-  what: 'namespaces' | 'resources',
+  target: 'namespaces' | 'resources',
 ): Promise<string[]> {
   const valueOf = (...flags: readonly string[]): string | undefined =>
     words.find((_, index) => flags.includes(words[index - 1] ?? ''));
@@ -81,9 +81,9 @@ async function listFromCluster(
     ...(context === undefined ? {} : { context }),
   });
   try {
-    if (what === 'namespaces')
+    if (target === 'namespaces')
       return (await client.list(Builtin.Namespace, {})).items.map(({ metadata }) => metadata.name);
-    const entries = await readCloud(client, cli.kinds, valueOf('-n', '--namespace') ?? namespace);
+    const entries = await listCustomResources(client, cli.kinds, valueOf('-n', '--namespace') ?? namespace);
     return entries.map(({ summary }) => `${summary.kind.toLowerCase()}/${summary.name}`);
   } catch (error) {
     if (isApiError(error)) return [];

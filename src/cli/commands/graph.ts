@@ -1,6 +1,6 @@
-import { mermaidOf } from '../../web/diagram/mermaid.ts';
+import { renderMermaid } from '../../web/diagram/mermaid.ts';
 import { renderSvg } from '../../web/diagram/svg.ts';
-import { historyOf, liveOverlay } from '../../web/overlay.ts';
+import { getTransitionHistory, buildResourceOverlay } from '../../web/overlay.ts';
 import { CommandError, ExitCode, outputOption, toJson, type CommandDefinition } from '../command.ts';
 import { loadResource, resourceArgument } from '../resources.ts';
 
@@ -17,9 +17,9 @@ export const graphCommand: CommandDefinition<{ output: 'mermaid' | 'svg' | 'json
     const { summary, cr } = (await loadResource(context, 'file')).entry;
     const geometry = context.cli.diagrams.get(summary.kind);
     if (geometry === undefined) throw new CommandError(`This plugin has no diagram for the kind ${summary.kind}.`);
-    const overlay = { ...liveOverlay(geometry, summary, [], historyOf(cr)), isAlone: true };
+    const overlay = { ...buildResourceOverlay(geometry, summary, [], getTransitionHistory(cr)), isStandalone: true };
     const renderers = {
-      mermaid: () => mermaidOf(geometry, [summary.state]),
+      mermaid: () => renderMermaid(geometry, [summary.state]),
       svg: () => renderSvg(geometry, overlay),
       json: () => toJson({ ...geometry, overlay }),
     };

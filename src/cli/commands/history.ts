@@ -1,10 +1,10 @@
 import { Option } from 'commander';
-import { happeningsOf, type Happening } from '../../web/past/happenings.ts';
-import type { Entry } from '../cloud.ts';
-import { allNamespacesOption, ExitCode, outputOption, parseDuration, toJson } from '../command.ts';
+import { buildActivityTimeline, type TimelineEntry } from '../../web/past/happenings.ts';
+import type { ResourceEntry } from '../cloud.ts';
+import { allNamespacesOption, ExitCode, outputOption, parseDurationMs, toJson } from '../command.ts';
 import type { CommandDefinition } from '../command.ts';
 import { loadResources, optionalResourceArgument, selectResources } from '../resources.ts';
-import { historyText } from '../text.ts';
+import { formatHistoryTable } from '../text.ts';
 
 export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'; since?: number }> = {
   name: 'history',
@@ -19,23 +19,24 @@ export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json
     new Option(
       '--since <duration>',
       'List only the transitions and outages within this period before now, such as 30m or 2d',
-    ).argParser(parseDuration),
+    ).argParser(parseDurationMs),
   ],
   examples: { 'Show what happened overnight': 'history -n openstack --since 12h' },
   async run(context, { output, since = Infinity }) {
     const { cli, namespace } = context;
     const { all } = await loadResources(context, output);
     const start = cli.clock.now() - since;
-    const isRecent = ({ at, outage }: Happening): boolean =>
+    const isRecent = ({ at, outage }: TimelineEntry): boolean =>
       outage === undefined
         ? Date.parse(at) >= start
         : outage.endTime === undefined || Date.parse(outage.endTime) >= start;
-    const withKinds = (entries: readonly Entry[]) => entries.map(({ summary, cr }) => ({ kind: summary.kind, cr }));
-    const items = happeningsOf(withKinds(selectResources(context, all)), withKinds(all))
+    const withKinds = (entries: readonly ResourceEntry[]) =>
+      entries.map(({ summary, cr }) => ({ kind: summary.kind, cr }));
+    const items = buildActivityTimeline(withKinds(selectResources(context, all)), withKinds(all))
       .filter(isRecent)
       .reverse();
     const layout = { withNamespace: namespace === undefined, isWide: output === 'wide' };
-    cli.print(output === 'json' ? toJson({ items }) : historyText(items, cli.clock.now(), layout));
+    cli.print(output === 'json' ? toJson({ items }) : formatHistoryTable(items, cli.clock.now(), layout));
     return ExitCode.success;
   },
 };

@@ -1,6 +1,6 @@
 import { Annotation } from '../../machines/engine/annotations.ts';
 import { ExitCode, type CommandDefinition } from '../command.ts';
-import { annotate, displayName, loadResource, resourceArgument } from '../resources.ts';
+import { annotateResource, resourceDisplayName, loadResource, resourceArgument } from '../resources.ts';
 
 export const pauseCommand: CommandDefinition = {
   name: 'pause',
@@ -12,9 +12,9 @@ export const pauseCommand: CommandDefinition = {
   examples: { 'Pause Nova before you edit its Deployments manually': 'pause -n openstack nova/cloud-nova' },
   async run(context) {
     const { entry } = await loadResource(context, 'text');
-    await annotate(context, entry, { [Annotation.paused]: 'true' });
+    await annotateResource(context, entry, { [Annotation.paused]: 'true' });
     context.cli.print(
-      `${displayName(entry)} paused. The operator does not change the Kubernetes objects of this custom resource until you run kubectl openstack resume.\n`,
+      `${resourceDisplayName(entry)} paused. The operator does not change the Kubernetes objects of this custom resource until you run kubectl openstack resume.\n`,
     );
     return ExitCode.success;
   },

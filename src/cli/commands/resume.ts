@@ -1,6 +1,6 @@
 import { Annotation } from '../../machines/engine/annotations.ts';
 import { ExitCode, type CommandDefinition } from '../command.ts';
-import { annotate, displayName, loadResource, resourceArgument } from '../resources.ts';
+import { annotateResource, resourceDisplayName, loadResource, resourceArgument } from '../resources.ts';
 
 export const resumeCommand: CommandDefinition = {
   name: 'resume',
@@ -12,8 +12,8 @@ export const resumeCommand: CommandDefinition = {
   examples: { 'Resume Nova': 'resume -n openstack nova/cloud-nova' },
   async run(context) {
     const { entry } = await loadResource(context, 'text');
-    await annotate(context, entry, { [Annotation.paused]: null });
-    context.cli.print(`${displayName(entry)} resumed.\n`);
+    await annotateResource(context, entry, { [Annotation.paused]: null });
+    context.cli.print(`${resourceDisplayName(entry)} resumed.\n`);
     return ExitCode.success;
   },
 };

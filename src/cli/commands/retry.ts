@@ -1,6 +1,6 @@
 import { Annotation } from '../../machines/engine/annotations.ts';
 import { CommandError, ExitCode, type CommandDefinition } from '../command.ts';
-import { annotate, displayName, loadResource, resourceArgument } from '../resources.ts';
+import { annotateResource, resourceDisplayName, loadResource, resourceArgument } from '../resources.ts';
 
 export const retryCommand: CommandDefinition = {
   name: 'retry',
@@ -15,14 +15,14 @@ export const retryCommand: CommandDefinition = {
     const { kind, namespace, name, ready, paused } = entry.summary;
     if (paused) {
       const resume = `kubectl openstack resume -n ${namespace} ${kind.toLowerCase()}/${name}`;
-      throw new CommandError(`${displayName(entry)} is paused. Resume it first: ${resume}`);
+      throw new CommandError(`${resourceDisplayName(entry)} is paused. Resume it first: ${resume}`);
     }
     if (ready === 'True') {
-      context.cli.print(`${displayName(entry)} is Ready. There is nothing to retry.\n`);
+      context.cli.print(`${resourceDisplayName(entry)} is Ready. There is nothing to retry.\n`);
       return ExitCode.success;
     }
-    await annotate(context, entry, { [Annotation.retry]: new Date(context.cli.clock.now()).toISOString() });
-    context.cli.print(`Requested a retry of ${displayName(entry)}.\n`);
+    await annotateResource(context, entry, { [Annotation.retry]: new Date(context.cli.clock.now()).toISOString() });
+    context.cli.print(`Requested a retry of ${resourceDisplayName(entry)}.\n`);
     return ExitCode.success;
   },
 };

@@ -1,12 +1,12 @@
 import { Argument, Option } from 'commander';
 import { Annotation } from '../../machines/engine/annotations.ts';
-import { rotatesOf } from '../../machines/engine/asked.ts';
-import { FORCE_SUFFIX, ROTATION_PENDING } from '../../machines/engine/rotation-gate.ts';
-import { storedStatus } from '../../machines/engine/status/stored.ts';
-import { Misuse } from '../../misuse.ts';
-import { pick, type Entry } from '../cloud.ts';
+import { listRotationTargets } from '../../machines/engine/asked.ts';
+import { FORCE_ROTATION_SUFFIX, ROTATION_PENDING } from '../../machines/engine/rotation-gate.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored.ts';
+import { UsageError } from '../../misuse.ts';
+import { selectResourceByArgs, type ResourceEntry } from '../cloud.ts';
 import { CommandError, ExitCode, type CommandDefinition } from '../command.ts';
-import { annotate, displayName, loadResources } from '../resources.ts';
+import { annotateResource, resourceDisplayName, loadResources } from '../resources.ts';
 
 export const rotateCommand: CommandDefinition<{ force?: true }> = {
   name: 'rotate',
@@ -36,28 +36,31 @@ export const rotateCommand: CommandDefinition<{ force?: true }> = {
     const { cli, args } = context;
     const [resource = '', credential = ''] = args;
     const { all } = await loadResources(context, 'text');
-    const entry = pick(cli.kinds, all, [resource]);
-    if (!rotatesOf(entry.kind).includes(credential)) throw new Misuse(describeChoices(entry, all));
-    const pending = storedStatus(entry.cr)?.conditions.find(({ type }) => type === ROTATION_PENDING);
+    const entry = selectResourceByArgs(cli.kinds, all, [resource]);
+    if (!listRotationTargets(entry.kind).includes(credential)) throw new UsageError(describeChoices(entry, all));
+    const pending = readStoredStatus(entry.cr)?.conditions.find(({ type }) => type === ROTATION_PENDING);
     const previous = entry.cr.metadata.annotations?.[Annotation.rotate];
     // The annotation holds one request, so a second request would discard the first.
     if (pending !== undefined && previous?.startsWith(`${credential}=`) === false)
       throw new CommandError(
-        `${displayName(entry)} already has a pending credential rotation. Wait until that rotation finishes, or cancel it by removing the annotation ${Annotation.rotate}.\n${pending.message}`,
+        `${resourceDisplayName(entry)} already has a pending credential rotation. Wait until that rotation finishes, or cancel it by removing the annotation ${Annotation.rotate}.\n${pending.message}`,
       );
-    const request = `${credential}=${new Date(cli.clock.now()).toISOString()}${force ? FORCE_SUFFIX : ''}`;
-    await annotate(context, entry, { [Annotation.rotate]: request });
+    const request = `${credential}=${new Date(cli.clock.now()).toISOString()}${force ? FORCE_ROTATION_SUFFIX : ''}`;
+    await annotateResource(context, entry, { [Annotation.rotate]: request });
     const watch = `kubectl openstack status -n ${entry.summary.namespace} --watch`;
     cli.print(
-      `Requested the rotation of ${credential} for ${displayName(entry)}. To watch the progress, run: ${watch}\n`,
+      `Requested the rotation of ${credential} for ${resourceDisplayName(entry)}. To watch the progress, run: ${watch}\n`,
     );
     return ExitCode.success;
   },
 };
 
-function describeChoices(entry: Entry, all: readonly Entry[]): string {
-  const list = ({ kind }: Entry): string => rotatesOf(kind).join(', ');
-  if (list(entry) !== '') return `Specify a credential of ${displayName(entry)}: ${list(entry)}.`;
-  const others = all.filter((other) => list(other) !== '').map((other) => `\n  ${displayName(other)}: ${list(other)}`);
-  return `${displayName(entry)} has no credentials to rotate.${others.length === 0 ? '' : ' These custom resources have credentials that you can rotate:'}${others.join('')}`;
+function describeChoices(entry: ResourceEntry, all: readonly ResourceEntry[]): string {
+  const listCredentials = ({ kind }: ResourceEntry): string => listRotationTargets(kind).join(', ');
+  if (listCredentials(entry) !== '')
+    return `Specify a credential of ${resourceDisplayName(entry)}: ${listCredentials(entry)}.`;
+  const others = all
+    .filter((other) => listCredentials(other) !== '')
+    .map((other) => `\n  ${resourceDisplayName(other)}: ${listCredentials(other)}`);
+  return `${resourceDisplayName(entry)} has no credentials to rotate.${others.length === 0 ? '' : ' These custom resources have credentials that you can rotate:'}${others.join('')}`;
 }

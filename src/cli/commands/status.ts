@@ -1,13 +1,13 @@
 import { Option } from 'commander';
 import { sleep } from '../../kube/ports.ts';
-import { Misuse } from '../../misuse.ts';
-import { lacksIn } from '../answers.ts';
-import type { Entry } from '../cloud.ts';
+import { UsageError } from '../../misuse.ts';
+import { listMissingCapabilities } from '../answers.ts';
+import type { ResourceEntry } from '../cloud.ts';
 import { allNamespacesOption, ExitCode, outputOption, toJson } from '../command.ts';
 import type { CommandContext, CommandDefinition } from '../command.ts';
-import { exitCodeFor, loadResources, optionalResourceArgument, selectResources } from '../resources.ts';
-import { readWithDoubt } from '../staleness.ts';
-import { changesText, heardText, lacksText, statusText } from '../text.ts';
+import { exitCodeForResources, loadResources, optionalResourceArgument, selectResources } from '../resources.ts';
+import { listWithStaleness } from '../staleness.ts';
+import { formatStatusChanges, formatOperatorHeartbeat, formatMissingCapabilities, formatStatusTable } from '../text.ts';
 
 export const statusCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'; watch?: true }> = {
   name: 'status',
@@ -27,31 +27,40 @@ export const statusCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'
   },
   async run(context, { output, watch }) {
     const { cli, client, namespace } = context;
-    if (watch && output === 'json') throw new Misuse('--watch cannot be combined with -o json.');
+    if (watch && output === 'json') throw new UsageError('--watch cannot be combined with -o json.');
     // A watch may start before the first resource exists.
-    const { all, heard, doubts } = await (watch
-      ? readWithDoubt(client, cli, namespace)
+    const { all, lastHeartbeat, warnings } = await (watch
+      ? listWithStaleness(client, cli, namespace)
       : loadResources(context, output));
-    if (watch) cli.print(doubts);
+    if (watch) cli.print(warnings);
     const entries = selectResources(context, all);
     const now = cli.clock.now();
     const layout = { withNamespace: namespace === undefined, isWide: output === 'wide' };
     if (output === 'json') cli.print(toJson({ items: entries.map(({ summary }) => summary) }));
-    else cli.print(statusText(entries, now, layout) + lacksText(lacksIn(entries)) + heardText(heard, now));
-    return watch ? watchUntilReady(context, entries, doubts) : exitCodeFor(entries);
+    else
+      cli.print(
+        formatStatusTable(entries, now, layout) +
+          formatMissingCapabilities(listMissingCapabilities(entries)) +
+          formatOperatorHeartbeat(lastHeartbeat, now),
+      );
+    return watch ? watchUntilReady(context, entries, warnings) : exitCodeForResources(entries);
   },
 };
 
-async function watchUntilReady(context: CommandContext, initial: readonly Entry[], warning: string): Promise<number> {
+async function watchUntilReady(
+  context: CommandContext,
+  initial: readonly ResourceEntry[],
+  warning: string,
+): Promise<number> {
   const { cli, client, namespace } = context;
   let previous = { entries: initial, warning };
-  while (previous.entries.length === 0 || exitCodeFor(previous.entries) !== ExitCode.success) {
+  while (previous.entries.length === 0 || exitCodeForResources(previous.entries) !== ExitCode.success) {
     await sleep(cli.clock, 1000);
-    const { all, doubts } = await readWithDoubt(client, cli, namespace);
-    if (doubts !== previous.warning) cli.print(doubts);
+    const { all, warnings } = await listWithStaleness(client, cli, namespace);
+    if (warnings !== previous.warning) cli.print(warnings);
     const entries = selectResources(context, all);
-    cli.print(changesText(previous.entries, entries, cli.clock.now(), namespace === undefined));
-    previous = { entries, warning: doubts };
+    cli.print(formatStatusChanges(previous.entries, entries, cli.clock.now(), namespace === undefined));
+    previous = { entries, warning: warnings };
   }
   return ExitCode.success;
 }

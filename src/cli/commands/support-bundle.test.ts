@@ -1,80 +1,82 @@
 import { expect, it } from 'vitest';
-import { cliFor } from '../../../test/support/cli.ts';
-import { isReady, testCloud } from '../../../test/support/cloud.ts';
+import { createTestCli } from '../../../test/support/cli.ts';
+import { isReady, createTestCluster } from '../../../test/support/cloud.ts';
 import { ApiError } from '../../kube/errors.ts';
 import { Builtin } from '../../kube/object.ts';
-import { run } from '../run.ts';
+import { runCli } from '../run.ts';
 
 const token = `gAAAAABo${'aB3-_'.repeat(30)}==`;
 
 it('a bundle has what one would ask next, and nothing that a Secret holds, in whatever writing', async () => {
-  const cloud = await testCloud();
+  const cloud = await createTestCluster();
   const operator = await cloud.start();
   for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(kind, kind.toLowerCase());
-  await cloud.clock.until(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
+  await cloud.clock.advanceUntil(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
   const passwords = cloud.world.api.store.list(Builtin.Secret, 'default').flatMap(({ metadata, data = {} }) => {
     const { password } = data as Record<string, string>;
-    return password === undefined ? [] : [{ of: metadata.name, is: Buffer.from(password, 'base64').toString() }];
+    return password === undefined
+      ? []
+      : [{ secretName: metadata.name, value: Buffer.from(password, 'base64').toString() }];
   });
   expect(passwords.length).toBeGreaterThan(2);
   // A program that says all it knows.
-  const leaks = passwords.flatMap(({ is }) => [
-    `with ${is}`,
-    `mysql+pymysql://keystone:${is}@mariadb/keystone`,
-    Buffer.from(`root:${is}`).toString('base64'),
-    Buffer.from(is).toString('hex'),
-    JSON.stringify(JSON.stringify({ password: is })),
+  const leaks = passwords.flatMap(({ value }) => [
+    `with ${value}`,
+    `mysql+pymysql://keystone:${value}@mariadb/keystone`,
+    Buffer.from(`root:${value}`).toString('base64'),
+    Buffer.from(value).toString('hex'),
+    JSON.stringify(JSON.stringify({ password: value })),
   ]);
-  const asked: string[] = [];
-  let said = '';
-  const cli = cliFor({ client: cloud.admin, clock: cloud.clock }, (text) => void (said += text), {
-    answerOf: (args) => {
-      asked.push(args.join(' '));
+  const kubectlCalls: string[] = [];
+  let output = '';
+  const cli = createTestCli({ client: cloud.admin, clock: cloud.clock }, (text) => void (output += text), {
+    captureKubectl: (args) => {
+      kubectlCalls.push(args.join(' '));
       return Promise.resolve(
         args.includes('logs') ? [...leaks, `X-Auth-Token: ${token}`, 'all is well'].join('\n') : '',
       );
     },
   });
   let code: number | undefined;
-  void run(['support-bundle', '--context', 'prod'], cli).then((ends) => (code = ends));
-  await cloud.clock.until(() => code !== undefined, 600_000);
+  void runCli(['support-bundle', '--context', 'prod'], cli).then((exitCode) => (code = exitCode));
+  await cloud.clock.advanceUntil(() => code !== undefined, 600_000);
 
   expect(code).toBe(0);
-  expect(said).toMatch(/\$ kubectl openstack status -n default -o wide\n[^$]*✓ Keystone\/keystone +Ready/);
-  expect(said).toMatch(/\$ kubectl logs -n default keystone-api-\S+ --all-containers --tail=200\n(.*\n)+all is well/);
-  expect(asked.every((one) => one.startsWith('--context prod '))).toBe(true);
-  for (const { of, is } of passwords) {
-    expect(said.includes(is), of).toBe(false);
-    for (const writing of ['hex', 'base64'] as const)
-      expect(said.includes(Buffer.from(is).toString(writing)), of).toBe(false);
+  expect(output).toMatch(/\$ kubectl openstack status -n default -o wide\n[^$]*✓ Keystone\/keystone +Ready/);
+  expect(output).toMatch(/\$ kubectl logs -n default keystone-api-\S+ --all-containers --tail=200\n(.*\n)+all is well/);
+  expect(kubectlCalls.every((call) => call.startsWith('--context prod '))).toBe(true);
+  for (const { secretName, value } of passwords) {
+    expect(output.includes(value), secretName).toBe(false);
+    for (const encoding of ['hex', 'base64'] as const)
+      expect(output.includes(Buffer.from(value).toString(encoding)), secretName).toBe(false);
   }
-  expect(said).not.toContain('aB3-_');
+  expect(output).not.toContain('aB3-_');
   operator.kill();
   cloud.world.stop();
 });
 
 it('there is none where nobody may read the Secrets: what they hold could not be struck out', async () => {
-  const cloud = await testCloud();
+  const cloud = await createTestCluster();
   const client = {
     ...cloud.admin,
     list: () =>
       Promise.reject(new ApiError('Forbidden', 'secrets is forbidden: User "a" cannot list resource "secrets"')),
   };
-  let said = '';
+  let output = '';
   expect(
-    await run(
+    await runCli(
       ['support-bundle'],
-      cliFor({ client, clock: cloud.clock }, (text) => void (said += text)),
+      createTestCli({ client, clock: cloud.clock }, (text) => void (output += text)),
     ),
   ).toBe(3);
-  expect(said).toMatch(/^Error: secrets is forbidden.*\n.*support-bundle --help/);
-  expect(said).not.toContain('$ kubectl');
+  expect(output).toMatch(/^Error: secrets is forbidden.*\n.*support-bundle --help/);
+  expect(output).not.toContain('$ kubectl');
 });
 
 it('says which version it is, and the image of the operator', async () => {
-  const cloud = await testCloud();
-  let said = '';
-  const cli = cliFor({ client: cloud.admin, clock: cloud.clock }, (text) => void (said += text));
-  expect(await run(['version'], cli)).toBe(0);
-  expect(said).toMatch(/^kubectl-openstack {2}\d+\.\d+\.\d+\nopenstack-operator .*not found/);
+  const cloud = await createTestCluster();
+  let output = '';
+  const cli = createTestCli({ client: cloud.admin, clock: cloud.clock }, (text) => void (output += text));
+  expect(await runCli(['version'], cli)).toBe(0);
+  expect(output).toMatch(/^kubectl-openstack {2}\d+\.\d+\.\d+\nopenstack-operator .*not found/);
 });

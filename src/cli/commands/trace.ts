@@ -1,7 +1,7 @@
-import { traceOf } from '../answers.ts';
+import { buildDependencyTree } from '../answers.ts';
 import { outputOption, toJson, type CommandDefinition } from '../command.ts';
-import { exitCodeFor, loadResource, resourceArgument } from '../resources.ts';
-import { traceText } from '../text.ts';
+import { exitCodeForResources, loadResource, resourceArgument } from '../resources.ts';
+import { formatDependencyTree } from '../text.ts';
 
 export const traceCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
   name: 'trace',
@@ -14,8 +14,8 @@ export const traceCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
   examples: { 'Show the dependency tree of a control plane': 'trace -n openstack oscp/cloud' },
   async run(context, { output }) {
     const { entry, all } = await loadResource(context, output);
-    const trace = traceOf(entry, all);
-    context.cli.print(output === 'json' ? toJson(trace) : traceText(trace));
-    return exitCodeFor([entry]);
+    const tree = buildDependencyTree(entry, all);
+    context.cli.print(output === 'json' ? toJson(tree) : formatDependencyTree(tree));
+    return exitCodeForResources([entry]);
   },
 };

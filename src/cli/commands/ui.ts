@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { sleep } from '../../kube/ports.ts';
 import { CommandError, ExitCode, type CommandDefinition } from '../command.ts';
-import { home, lackOf } from '../operator.ts';
+import { defaultOperatorName, diagnoseOperatorDeployment } from '../operator.ts';
 
 /** The web UI listens on the loopback interface of the operator's Pods, so only a port forward reaches it. */
 const uiPort = 8081;
@@ -11,29 +11,39 @@ export const uiCommand: CommandDefinition<{ port: number }> = {
   summary: 'Forward a local port to the web UI',
   description:
     'Forward a local port to the web UI of the operator until you press Ctrl+C.\n\n' +
-    `Requires permission to port-forward to Pods in the namespace ${home}.`,
+    `Requires permission to port-forward to Pods in the namespace ${defaultOperatorName}.`,
   options: [new Option('--port <number>', 'Local port').argParser(parsePort).default(uiPort)],
   examples: { 'Serve the web UI at http://127.0.0.1:9000': 'ui --port 9000' },
   async run({ cli, client, kubectlFlags }, { port }) {
-    const problem = await lackOf(client, home);
+    const problem = await diagnoseOperatorDeployment(client, defaultOperatorName);
     if (problem !== undefined) {
-      const sandbox = "If you use the sandbox (the simulated cluster), open the URL that 'npm start' printed instead.";
-      throw new CommandError([problem.description, ...problem.commands.map((line) => `  ${line}`), sandbox].join('\n'));
+      const sandboxHint =
+        "If you use the sandbox (the simulated cluster), open the URL that 'npm start' printed instead.";
+      throw new CommandError(
+        [problem.description, ...problem.commands.map((line) => `  ${line}`), sandboxHint].join('\n'),
+      );
     }
     const url = `http://127.0.0.1:${port}`;
     const closed = new AbortController();
-    const forward = cli
-      .kubectl([...kubectlFlags, '-n', home, 'port-forward', `deployment/${home}`, `${port}:${uiPort}`])
+    const portForward = cli
+      .kubectl([
+        ...kubectlFlags,
+        '-n',
+        defaultOperatorName,
+        'port-forward',
+        `deployment/${defaultOperatorName}`,
+        `${port}:${uiPort}`,
+      ])
       .finally(() => closed.abort());
     const printUrlWhenAvailable = async (): Promise<void> => {
-      while (!closed.signal.aborted && !(await cli.answers(url))) await sleep(cli.clock, 300);
+      while (!closed.signal.aborted && !(await cli.isWebUiReachable(url))) await sleep(cli.clock, 300);
       if (closed.signal.aborted) return;
       cli.print(
         `Open ${url} and sign in with the token of a ServiceAccount that can list the custom resources.\n` +
           'To create a token, run: kubectl create token SERVICEACCOUNT -n NAMESPACE\n',
       );
     };
-    const [code] = await Promise.all([forward, printUrlWhenAvailable()]);
+    const [code] = await Promise.all([portForward, printUrlWhenAvailable()]);
     return code === 0 ? ExitCode.success : ExitCode.error;
   },
 };

@@ -3,14 +3,14 @@ import { isApiError } from '../../kube/errors.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { version } from '../../version.ts';
 import { ExitCode, type CommandDefinition } from '../command.ts';
-import { home } from '../operator.ts';
+import { defaultOperatorName } from '../operator.ts';
 
 export const versionCommand: CommandDefinition = {
   name: 'version',
   summary: 'Print the plugin version and the operator image',
   description:
     'Print the version of the plugin and the image of the installed operator.\n\n' +
-    `Requires permission to get Deployments in the namespace ${home}.`,
+    `Requires permission to get Deployments in the namespace ${defaultOperatorName}.`,
   examples: {
     'Print both versions': 'version',
     'Print the plugin version without connecting to a cluster': '--version',
@@ -18,7 +18,7 @@ export const versionCommand: CommandDefinition = {
   async run({ cli, client }) {
     cli.print(`kubectl-openstack  ${version}\n`);
     try {
-      const ref = { namespace: home, name: home };
+      const ref = { namespace: defaultOperatorName, name: defaultOperatorName };
       const { spec } = await client.get<KubeObject & { spec?: V1DeploymentSpec }>(Builtin.Deployment, ref);
       cli.print(`openstack-operator ${spec?.template.spec?.containers[0]?.image}\n`);
     } catch (error) {

@@ -1,12 +1,18 @@
 import type { KubeClient } from '../../kube/client.ts';
-import { isOpen } from '../../web/instances.ts';
-import { byUrgency } from '../../web/stories.ts';
-import { lacksIn, mergedAlike, rootOf, whyOf, type Why } from '../answers.ts';
-import { pick, type Entry } from '../cloud.ts';
+import { isUnreadyOrOutdated } from '../../web/instances.ts';
+import { compareByUrgency } from '../../web/stories.ts';
+import {
+  listMissingCapabilities,
+  mergeDiagnosesByCause,
+  findRootCauseEntry,
+  diagnoseResource,
+  type ResourceDiagnosis,
+} from '../answers.ts';
+import { selectResourceByArgs, type ResourceEntry } from '../cloud.ts';
 import { allNamespacesOption, outputOption, toJson, type CommandDefinition } from '../command.ts';
-import { reportOf } from '../pod.ts';
-import { exitCodeFor, loadResources, optionalResourceArgument } from '../resources.ts';
-import { lacksText, whyAllText, whyText } from '../text.ts';
+import { fetchPodReport } from '../pod.ts';
+import { exitCodeForResources, loadResources, optionalResourceArgument } from '../resources.ts';
+import { formatMissingCapabilities, formatRootCauses, formatDiagnosis } from '../text.ts';
 
 export const whyCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
   name: 'why',
@@ -25,29 +31,41 @@ export const whyCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
     const { cli, client, args } = context;
     const { all } = await loadResources(context, output);
     if (args.length > 0) {
-      const entry = pick(cli.kinds, all, args);
-      const why = await diagnose(entry, all, client);
-      cli.print(output === 'json' ? toJson(why) : whyText(why, cli.clock.now()) + lacksText(lacksIn([entry])));
-      return exitCodeFor([entry]);
+      const entry = selectResourceByArgs(cli.kinds, all, args);
+      const diagnosis = await diagnose(entry, all, client);
+      cli.print(
+        output === 'json'
+          ? toJson(diagnosis)
+          : formatDiagnosis(diagnosis, cli.clock.now()) + formatMissingCapabilities(listMissingCapabilities([entry])),
+      );
+      return exitCodeForResources([entry]);
     }
-    const roots = new Set(all.filter(({ summary }) => isOpen(summary)).map((entry) => rootOf(entry, all)));
+    const roots = new Set(
+      all.filter(({ summary }) => isUnreadyOrOutdated(summary)).map((entry) => findRootCauseEntry(entry, all)),
+    );
     const causes = await Promise.all([...roots].map((root) => diagnose(root, all, client)));
     // The first sort selects the most urgent cause of each group. Merging changes the urgency, so sort again.
-    const items = mergedAlike(causes.sort(mostUrgentFirst)).sort(mostUrgentFirst);
+    const items = mergeDiagnosesByCause(causes.sort(mostUrgentFirst)).sort(mostUrgentFirst);
     cli.print(
-      output === 'json' ? toJson({ items }) : whyAllText(items, all, cli.clock.now()) + lacksText(lacksIn(all)),
+      output === 'json'
+        ? toJson({ items })
+        : formatRootCauses(items, all, cli.clock.now()) + formatMissingCapabilities(listMissingCapabilities(all)),
     );
-    return exitCodeFor(all);
+    return exitCodeForResources(all);
   },
 };
 
 /** Combines the status of a resource with the live state of the Pod that blocks it. */
-async function diagnose(entry: Entry, all: readonly Entry[], client: KubeClient): Promise<Why> {
-  const { namespace, cause, ready } = rootOf(entry, all).summary;
-  const pod = cause === undefined || ready === 'True' ? undefined : await reportOf(client, namespace, cause);
-  return whyOf(entry, all, pod);
+async function diagnose(
+  entry: ResourceEntry,
+  all: readonly ResourceEntry[],
+  client: KubeClient,
+): Promise<ResourceDiagnosis> {
+  const { namespace, cause, ready } = findRootCauseEntry(entry, all).summary;
+  const pod = cause === undefined || ready === 'True' ? undefined : await fetchPodReport(client, namespace, cause);
+  return diagnoseResource(entry, all, pod);
 }
 
-function mostUrgentFirst(a: Why, b: Why): number {
-  return byUrgency({ ...a, holdsUp: a.blocks.length }, { ...b, holdsUp: b.blocks.length });
+function mostUrgentFirst(a: ResourceDiagnosis, b: ResourceDiagnosis): number {
+  return compareByUrgency({ ...a, affectedCount: a.blocks.length }, { ...b, affectedCount: b.blocks.length });
 }

@@ -1,57 +1,57 @@
-import { GROUP } from './resource.ts';
+import { API_GROUP } from './resource.ts';
 
 /** Every annotation and finalizer of ours, in one place. */
 export const Annotation = {
   /** On a CR, by its user. */
-  paused: `${GROUP}/paused`,
-  reconcileAt: `${GROUP}/reconcile-at`,
-  retry: `${GROUP}/retry`,
-  rotate: `${GROUP}/rotate`,
-  acceptData: `${GROUP}/accept-data`,
+  paused: `${API_GROUP}/paused`,
+  reconcileAt: `${API_GROUP}/reconcile-at`,
+  retry: `${API_GROUP}/retry`,
+  rotate: `${API_GROUP}/rotate`,
+  acceptData: `${API_GROUP}/accept-data`,
   /** On a MariaDB: a Galera cluster UUID. A member whose data has this UUID may discard it to join the running cluster. */
-  discardClusterData: `${GROUP}/discard-cluster-data`,
+  discardClusterData: `${API_GROUP}/discard-cluster-data`,
   /** On a MariaDB: when all its databases were last copied (RFC 3339), by who copied them. */
-  backedUpAt: `${GROUP}/backed-up-at`,
+  backedUpAt: `${API_GROUP}/backed-up-at`,
   /** Objects that are to be taken over though nothing proves them ours: `Secret/a=<uid>,PersistentVolumeClaim/b=<uid>`. */
-  adopt: `${GROUP}/adopt`,
+  adopt: `${API_GROUP}/adopt`,
   /** On such an object, by who may change it: the resource that may take it over, `MariaDB/mariadb`. */
-  allowAdoptionBy: `${GROUP}/allow-adoption-by`,
+  allowAdoptionBy: `${API_GROUP}/allow-adoption-by`,
   /** On a CR, by the operator that manages it: the namespace it runs in. Another one keeps off. */
-  operator: `${GROUP}/operator`,
+  operator: `${API_GROUP}/operator`,
   /** On a child: whose it is, for people. */
-  owner: `${GROUP}/owner`,
+  owner: `${API_GROUP}/owner`,
   /** On a child: what proves it; nobody can make it without the operator's digest key. */
-  proof: `${GROUP}/signature`,
+  proof: `${API_GROUP}/signature`,
   /** On an applied child: the digest of what we last wanted, so that what we want no more is taken away. */
-  applied: `${GROUP}/applied`,
+  applied: `${API_GROUP}/applied`,
   /** On an HTTPRoute, Ingress or public Service: the settings for which it was created. Other settings get a new object. */
-  exposure: `${GROUP}/exposure`,
+  exposure: `${API_GROUP}/exposure`,
   /** On a child: the recent drift repairs, from which the operator computes its back-off. */
-  restored: `${GROUP}/drift-reverted`,
+  restored: `${API_GROUP}/drift-reverted`,
   /** On what makes Pods, while none is let in: when it was last had to ask again. */
-  askedAgain: `${GROUP}/last-retry-time`,
+  askedAgain: `${API_GROUP}/last-retry-time`,
   /** On a rendered Secret: the digest of its data as we wrote it. */
-  content: `${GROUP}/content`,
+  content: `${API_GROUP}/content`,
   /** On a Job: what its run stands for, and the how-manieth try this is. */
-  key: `${GROUP}/key`,
-  attempt: `${GROUP}/attempt`,
+  key: `${API_GROUP}/key`,
+  attempt: `${API_GROUP}/attempt`,
   /** And the `retry` that asked for it: one that failed to be sent is still to be done. */
-  retriedFor: `${GROUP}/retried-for`,
+  retriedFor: `${API_GROUP}/retried-for`,
   /** On a generated Secret: when its keys were last rotated (RFC 3339). */
-  rotatedAt: `${GROUP}/rotated-at`,
+  rotatedAt: `${API_GROUP}/rotated-at`,
   /** And the nonce that asked for it, written with it: a rotation that failed is still to be done. */
-  rotatedFor: `${GROUP}/rotated-for`,
+  rotatedFor: `${API_GROUP}/rotated-for`,
   /** On the record's Secret: what must outlive the status. */
-  record: `${GROUP}/checkpoint`,
+  record: `${API_GROUP}/checkpoint`,
   /** On a Pod template: the digest of the configuration it reads; on its workload: today's, where that is by a lost key. */
-  config: `${GROUP}/config`,
+  config: `${API_GROUP}/config`,
   /** On a Pod template: the IDs of the certificates that it mounts. */
-  certificates: `${GROUP}/certificates`,
+  certificates: `${API_GROUP}/certificates`,
 } as const;
 
-export const FINALIZER = `${GROUP}/cleanup`;
+export const FINALIZER = `${API_GROUP}/cleanup`;
 /** Stands in the cache for the finalizers of others where there are too many to keep. */
-export const OTHER_FINALIZERS = '…';
+export const OMITTED_FINALIZERS_MARKER = '…';
 
 export const Label = {
   name: 'app.kubernetes.io/name',
@@ -59,13 +59,13 @@ export const Label = {
   component: 'app.kubernetes.io/component',
   managedBy: 'app.kubernetes.io/managed-by',
   /** On the Pod of a migration Job. */
-  migration: `${GROUP}/migration`,
+  migration: `${API_GROUP}/migration`,
   /** Read by backup tools: what can be made again had better be, than restored beside what is made again. */
   notBackedUp: 'velero.io/exclude-from-backup',
 } as const;
 
 /** Labels of others that are read. */
-export const ForeignLabel = {
+export const KubernetesLabel = {
   /** On a Pod: of which revision of its StatefulSet or DaemonSet, of which Job it is. */
   revision: 'controller-revision-hash',
   job: 'batch.kubernetes.io/controller-uid',
@@ -79,7 +79,7 @@ export const ForeignLabel = {
  * On what holds data and has no owner: Argo CD and Flux take it for something of theirs that is gone from their source,
  * where it bears the name of an application or labels that were copied, and would delete it.
  */
-export const keptByOthers = {
+export const pruneProtectionAnnotations = {
   'argocd.argoproj.io/compare-options': 'IgnoreExtraneous',
   'argocd.argoproj.io/sync-options': 'Prune=false,Delete=false',
   'kustomize.toolkit.fluxcd.io/prune': 'disabled',

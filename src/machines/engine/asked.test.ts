@@ -1,28 +1,29 @@
 import { expect, it } from 'vitest';
 import { mentioning } from '../../../test/support/messages.ts';
-import { live } from '../../../test/support/scope.ts';
+import { buildLiveObject } from '../../../test/support/scope.ts';
 import { Builtin } from '../../kube/object.ts';
 import { keystone } from '../keystone.ts';
 import { mariadb } from '../mariadb.ts';
 import { Annotation } from './annotations.ts';
-import { misread } from './asked.ts';
+import { invalidAnnotationEvents } from './asked.ts';
 
 it.each([
-  { name: 'paused', right: 'true', wrong: 'yes', says: ['"true"'] },
-  { name: 'acceptData', right: 'f00-1=empty', wrong: 'true', says: ['=restored', '=empty'] },
-  { name: 'adopt', right: 'Secret/a=1,Service/b=2', wrong: 'a-config', says: ['kubectl openstack adopt'] },
-] as const)('somebody who writes $name=$wrong is told that it does nothing', ({ name, right, wrong, says }) => {
-  const of = (value: string) => live(Builtin.Secret, 'a', { metadata: { annotations: { [Annotation[name]]: value } } });
-  expect(misread(keystone, of(right))).toEqual([]);
-  expect(misread(keystone, of(wrong))).toEqual([
-    { type: 'Warning', reason: 'InvalidAnnotation', message: mentioning(Annotation[name], wrong, ...says) },
+  { name: 'paused', valid: 'true', invalid: 'yes', hints: ['"true"'] },
+  { name: 'acceptData', valid: 'f00-1=empty', invalid: 'true', hints: ['=restored', '=empty'] },
+  { name: 'adopt', valid: 'Secret/a=1,Service/b=2', invalid: 'a-config', hints: ['kubectl openstack adopt'] },
+] as const)('somebody who writes $name=$invalid is told that it does nothing', ({ name, valid, invalid, hints }) => {
+  const annotatedWith = (value: string) =>
+    buildLiveObject(Builtin.Secret, 'a', { metadata: { annotations: { [Annotation[name]]: value } } });
+  expect(invalidAnnotationEvents(keystone, annotatedWith(valid))).toEqual([]);
+  expect(invalidAnnotationEvents(keystone, annotatedWith(invalid))).toEqual([
+    { type: 'Warning', reason: 'InvalidAnnotation', message: mentioning(Annotation[name], invalid, ...hints) },
   ]);
 });
 
 it('somebody who asks for a retry where no Job runs is told where to', () => {
-  const asked = live(Builtin.Secret, 'a', { metadata: { annotations: { [Annotation.retry]: 'now' } } });
-  expect(misread(keystone, asked)).toEqual([]);
-  expect(misread(mariadb, asked)).toEqual([
+  const annotated = buildLiveObject(Builtin.Secret, 'a', { metadata: { annotations: { [Annotation.retry]: 'now' } } });
+  expect(invalidAnnotationEvents(keystone, annotated)).toEqual([]);
+  expect(invalidAnnotationEvents(mariadb, annotated)).toEqual([
     { type: 'Warning', reason: 'InvalidAnnotation', message: mentioning(Annotation.retry, 'MariaDB') },
   ]);
 });

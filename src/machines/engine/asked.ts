@@ -1,11 +1,11 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { Annotation } from './annotations.ts';
-import type { Note } from './child.ts';
-import type { Kind } from './kind.ts';
-import { isSeveral } from './scope.ts';
+import type { EventSpec } from './child.ts';
+import type { KindDefinition } from './kind.ts';
+import { hasMultipleRotationTargets } from './scope.ts';
 
 /** How what a person asks for by an annotation has to look, and what to write. */
-const forms: readonly (readonly [name: keyof typeof Annotation, form: RegExp, write: string])[] = [
+const annotationFormats: readonly (readonly [name: keyof typeof Annotation, pattern: RegExp, hint: string])[] = [
   ['paused', /^(true|false)$/, '"true"'],
   [
     'acceptData',
@@ -25,39 +25,45 @@ const forms: readonly (readonly [name: keyof typeof Annotation, form: RegExp, wr
 ];
 
 /** What a rotation may be asked of: `db-password`, `fernet-keys`. */
-export function rotatesOf({ children }: Pick<Kind, 'children'>): string[] {
-  return [...new Set(children.flatMap(({ rotates = [] }) => rotates))];
+export function listRotationTargets({ managedResources }: Pick<KindDefinition, 'managedResources'>): string[] {
+  return [...new Set(managedResources.flatMap(({ rotationTargets = [] }) => rotationTargets))];
 }
 
 /** Of each annotation of ours that nobody can read: that it does nothing, and what to write instead. */
-export function misread(kind: Pick<Kind, 'children' | 'type'>, { metadata }: KubeObject): Note[] {
-  const { children, type } = kind;
+export function invalidAnnotationEvents(
+  kind: Pick<KindDefinition, 'managedResources' | 'type'>,
+  { metadata }: KubeObject,
+): EventSpec[] {
+  const { managedResources, type } = kind;
   const { annotations = {} } = metadata;
-  const rotation = unknownRotation(kind, annotations[Annotation.rotate]);
-  if (rotation !== undefined) return [{ type: 'Warning', reason: 'UnknownRotation', message: rotation }];
-  if (annotations[Annotation.retry] !== undefined && children.every(({ verb }) => verb !== 'run')) {
+  const rotationError = validateRotationRequest(kind, annotations[Annotation.rotate]);
+  if (rotationError !== undefined) return [{ type: 'Warning', reason: 'UnknownRotation', message: rotationError }];
+  if (annotations[Annotation.retry] !== undefined && managedResources.every(({ verb }) => verb !== 'run')) {
     const message = `The annotation ${Annotation.retry} is ignored because ${type.kind} resources have no Jobs. Annotate the custom resource whose Job failed, such as a Keystone or Nova resource`;
     return [{ type: 'Warning', reason: 'InvalidAnnotation', message }];
   }
-  return forms.flatMap(([name, form, write]): Note[] => {
+  return annotationFormats.flatMap(([name, pattern, hint]): EventSpec[] => {
     const value = annotations[Annotation[name]]?.slice(0, 1024);
-    if (value === undefined || form.test(value)) return [];
-    const message = `The annotation ${Annotation[name]} is ignored because its value '${value.slice(0, 60)}' is invalid. Set it to ${write}`;
+    if (value === undefined || pattern.test(value)) return [];
+    const message = `The annotation ${Annotation[name]} is ignored because its value '${value.slice(0, 60)}' is invalid. Set it to ${hint}`;
     return [{ type: 'Warning', reason: 'InvalidAnnotation', message }];
   });
 }
 
-function unknownRotation(kind: Pick<Kind, 'children' | 'type'>, asked: string | undefined): string | undefined {
+function validateRotationRequest(
+  kind: Pick<KindDefinition, 'managedResources' | 'type'>,
+  request: string | undefined,
+): string | undefined {
   // Every look asks, and hardly any resource has one.
-  if (asked === undefined) return undefined;
-  const known = rotatesOf(kind);
-  if (known.includes(asked.split('=')[0] ?? '') && !isSeveral(asked)) return undefined;
-  const what = isSeveral(asked)
-    ? `'${asked}' requests more than one rotation`
-    : `'${asked}' does not name a credential of this custom resource`;
-  const can =
-    known.length === 0
+  if (request === undefined) return undefined;
+  const targets = listRotationTargets(kind);
+  if (targets.includes(request.split('=')[0] ?? '') && !hasMultipleRotationTargets(request)) return undefined;
+  const problem = hasMultipleRotationTargets(request)
+    ? `'${request}' requests more than one rotation`
+    : `'${request}' does not name a credential of this custom resource`;
+  const advice =
+    targets.length === 0
       ? `${kind.type.kind} resources have no credentials to rotate. Annotate the custom resource that owns the password`
-      : `Set it to one of ${known.map((name) => `${name}=<new value>`).join(', ')}`;
-  return `The annotation ${Annotation.rotate} is ignored because ${what}. ${can}`;
+      : `Set it to one of ${targets.map((name) => `${name}=<new value>`).join(', ')}`;
+  return `The annotation ${Annotation.rotate} is ignored because ${problem}. ${advice}`;
 }

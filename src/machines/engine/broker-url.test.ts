@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { acceptedBrokerUrls } from '../../../test/support/broker-urls.ts';
 import { TerminalError } from '../../kube/errors.ts';
-import { fill } from './text.ts';
+import { renderTemplate } from './text.ts';
 
-const render = (url: string) => fill([{ secret: 'mq', key: 'transport_url', as: 'broker' }], () => url);
+const render = (url: string) => renderTemplate([{ secret: 'mq', key: 'transport_url', encoding: 'broker' }], () => url);
 
 describe('The URL of an external broker', () => {
   it.each(acceptedBrokerUrls)('is accepted as %s', (url) => {

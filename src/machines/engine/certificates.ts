@@ -1,14 +1,14 @@
 /** What the cache knows of certificates in a Secret: all of it is public. */
-export interface Certificates {
+export interface SecretCertificates {
   /** The first of `tls.crt`, and those above it as far as `tls.crt` and `ca.crt` have them; each signature holds. */
-  readonly chain: readonly CertificateView[];
+  readonly chain: readonly ParsedCertificate[];
   /** All of `ca.crt`. */
-  readonly authorities: readonly CertificateView[];
+  readonly caCertificates: readonly ParsedCertificate[];
   /** Whether `tls.key` is the private key of the first. */
-  readonly hasKey: boolean;
+  readonly hasMatchingKey: boolean;
 }
 
-export interface CertificateView {
+export interface ParsedCertificate {
   readonly pem: string;
   /** `O=Example, CN=my cloud` */
   readonly subject: string;
@@ -17,17 +17,17 @@ export interface CertificateView {
   readonly subjectKeyID: string | undefined;
   readonly authorityKeyID: string | undefined;
   /** Of the DNS. */
-  readonly names: readonly string[];
+  readonly dnsNames: readonly string[];
   /** Milliseconds since the epoch. */
   readonly notBefore: number;
   /** Undefined: it has no end. */
   readonly notAfter?: number;
   /** As strictly as Python has it since 3.13: CA:TRUE, and a key usage that says so, too. */
-  readonly isAuthority: boolean;
+  readonly isCA: boolean;
 }
 
 /** IDs of the generated Secrets whose certificates the cache parses. It parses those of all user-provided Secrets. */
-export const Certified = {
+export const CertificateSecretID = {
   authority: 'authority',
   api: 'internal-tls',
   server: 'tls',
@@ -37,11 +37,11 @@ export const Certified = {
 } as const;
 
 /** Key types for API certificates. Gateways and browsers do not accept Ed25519. */
-export const apiKeyTypes = ['ECDSA-P256', 'ECDSA-P384', 'RSA-2048', 'RSA-3072', 'RSA-4096'] as const;
+export const apiCertificateKeyTypes = ['ECDSA-P256', 'ECDSA-P384', 'RSA-2048', 'RSA-3072', 'RSA-4096'] as const;
 
-export type KeyType = 'Ed25519' | (typeof apiKeyTypes)[number];
+export type PrivateKeyType = 'Ed25519' | (typeof apiCertificateKeyTypes)[number];
 
-export interface Subject {
+export interface CertificateSubject {
   readonly commonName: string;
   readonly organizations?: readonly string[] | undefined;
   readonly organizationalUnits?: readonly string[] | undefined;
@@ -54,15 +54,15 @@ export interface Subject {
 export interface CertificateRequest {
   /** `server` allows server authentication. `peer` and `console` also allow client authentication. */
   readonly usage: 'ca' | 'server' | 'peer' | 'console';
-  readonly subject: Subject;
+  readonly subject: CertificateSubject;
   readonly dnsNames?: readonly string[];
   readonly notBefore: number;
   readonly notAfter: number;
 }
 
 /** A short public identifier: `ca:<key ID>` or `leaf:<key ID>:<issuer's key ID>:<expiry in seconds since the epoch>`. */
-export function certificateID({ isAuthority, subjectKeyID, authorityKeyID, notAfter }: CertificateView): string {
-  if (isAuthority) return `ca:${shortKeyID(subjectKeyID)}`;
+export function certificateID({ isCA, subjectKeyID, authorityKeyID, notAfter }: ParsedCertificate): string {
+  if (isCA) return `ca:${shortKeyID(subjectKeyID)}`;
   return `leaf:${shortKeyID(subjectKeyID)}:${shortKeyID(authorityKeyID)}:${(notAfter ?? Infinity) / 1000}`;
 }
 
@@ -72,7 +72,7 @@ export function shortKeyID(keyID = ''): string {
 
 export interface CertificateIDs {
   /** Short key IDs of CAs. */
-  readonly trusts: readonly string[];
+  readonly caKeyIDs: readonly string[];
   /** `notAfter` is in milliseconds since the epoch. */
   readonly leaves: readonly { readonly issuerID: string; readonly notAfter: number }[];
 }
@@ -81,7 +81,7 @@ export interface CertificateIDs {
 export function parseCertificateIDs(text: string): CertificateIDs {
   const ids = text.split(' ').map((id) => id.split(':'));
   return {
-    trusts: ids.flatMap(([type, keyID = '']) => (type === 'ca' ? [keyID] : [])),
+    caKeyIDs: ids.flatMap(([type, keyID = '']) => (type === 'ca' ? [keyID] : [])),
     leaves: ids.flatMap(([type, , issuerID = '', seconds]) =>
       type === 'leaf' ? [{ issuerID, notAfter: Number(seconds) * 1000 }] : [],
     ),

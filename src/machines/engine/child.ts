@@ -1,112 +1,115 @@
 import type { KubeObject, ObjectRef, ResourceType } from '../../kube/object.ts';
-import type { CertificateRequest, KeyType } from './certificates.ts';
-import type { Lesson } from './ledger.ts';
-import type { Scope } from './scope.ts';
-import type { Text } from './text.ts';
+import type { CertificateRequest, PrivateKeyType } from './certificates.ts';
+import type { CheckpointPatch } from './ledger.ts';
+import type { RenderContext } from './scope.ts';
+import type { SecretTemplate } from './text.ts';
 
 /** One object that a custom resource brings about. Parts (`src/machines/parts`) make these. */
-export interface Child<Spec> {
+export interface ManagedResource<Spec> {
   /** Unique in its kind; usually the suffix of the object's name. */
   readonly id: string;
   readonly type: ResourceType;
   /** The effect that states invoke for it. */
-  readonly verb: ChildVerb;
+  readonly verb: ManagedResourceVerb;
   /** `data` stays when its owner goes (unless `deletionPolicy: Delete`); everything else is made again. */
   readonly holds: 'data' | 'nothing';
-  readonly nameIn: (scope: Scope<Spec>) => string;
+  readonly name: (scope: RenderContext<Spec>) => string;
   /**
    * Where it stands for as many as the spec says: each of them, and those that an earlier spec has left. They are children
    * as any other, each with an id that begins with this one; the machine has one effect for all.
    */
-  readonly members?: (scope: Scope<Spec>) => readonly Child<Spec>[];
+  readonly instances?: (scope: RenderContext<Spec>) => readonly ManagedResource<Spec>[];
   /** The id of the child of the same step that has to be done before this one is begun. */
   readonly after?: string;
   /** Of a Job that must not run beside certain others. */
-  readonly lock?: Lock<Spec>;
+  readonly lock?: JobLock<Spec>;
   /** For a migration Job: returns its running Pod. The deletion of the resource waits for that Pod. */
-  readonly runningMigration?: (scope: Scope<Spec>) => KubeObject | undefined;
+  readonly runningMigration?: (scope: RenderContext<Spec>) => KubeObject | undefined;
   /** Of a clean-up: the id of the Job whose work it takes away. */
   readonly undoes?: string;
   /** What it should be, what it is, and what is to be done. Pure. */
-  readonly look: (scope: Scope<Spec>) => Finding;
+  readonly observe: (scope: RenderContext<Spec>) => Observation;
   /** Of a resource that is made: what is to become of its data as it goes, by what is wanted now. */
-  readonly policyIn?: (scope: Scope<Spec>) => string | undefined;
+  readonly deletionPolicy?: (scope: RenderContext<Spec>) => string | undefined;
   /** For a child that is a custom resource: whether the spec of its parent asks for it. */
-  readonly isDesired?: (scope: Scope<Spec>) => boolean;
+  readonly isDesired?: (scope: RenderContext<Spec>) => boolean;
   /** Of a claim: whether a StatefulSet has made this one again for it, and so without a proof. */
-  readonly isRemade?: (scope: Scope<Spec>, live: KubeObject) => boolean;
+  readonly isRecreatedByStatefulSet?: (scope: RenderContext<Spec>, live: KubeObject) => boolean;
   /** It has root on nodes. */
   readonly isPrivileged?: boolean;
   /** What to write in the annotation `rotate` to have its data made anew. */
-  readonly rotates?: string | readonly string[];
+  readonly rotationTargets?: string | readonly string[];
   /**
    * Set if a rotation invalidates the old value at once. The rotation then starts only while the Pods that use the value can
    * be replaced: those of this resource (`self`), or also those of the resources that use it (`dependents`).
    */
   readonly rotationRestarts?: 'self' | 'dependents' | undefined;
   /** Objects of other owners that it reads; each is watched by name. */
-  readonly foreign?: (scope: Scope<Spec>) => readonly Foreign[];
+  readonly watches?: (scope: RenderContext<Spec>) => readonly ExternalRef[];
 }
 
 /** Of the Jobs of a resource that have a lock of the same name one runs at a time. */
-export interface Lock<Spec> {
+export interface JobLock<Spec> {
   readonly name: string;
   /** Whether the Job is at work; of one that is there and has not started, how it is taken away. */
-  readonly holds: (scope: Scope<Spec>) => 'at work' | Due | undefined;
+  readonly holderState: (scope: RenderContext<Spec>) => 'at work' | Action | undefined;
 }
 
 /** The children as they are in this scope: in the place of one that stands for several, those. */
-export function membersOf<Spec>(children: readonly Child<Spec>[], scope: Scope<Spec>): readonly Child<Spec>[] {
-  return children.flatMap((child) => child.members?.(scope) ?? [child]);
+export function expandInstances<Spec>(
+  resources: readonly ManagedResource<Spec>[],
+  scope: RenderContext<Spec>,
+): readonly ManagedResource<Spec>[] {
+  return resources.flatMap((managed) => managed.instances?.(scope) ?? [managed]);
 }
 
-export interface Foreign {
+export interface ExternalRef {
   readonly type: ResourceType;
   readonly ref: ObjectRef;
 }
 
-export type ChildVerb = 'generate' | 'require' | 'apply' | 'run' | 'claim';
+export type ManagedResourceVerb = 'generate' | 'require' | 'apply' | 'run' | 'claim';
 
 /** Everything a state can invoke. */
-export type Verb = ChildVerb | 'hold' | 'remember' | 'remove' | 'release';
+export type EffectVerb = ManagedResourceVerb | 'hold' | 'remember' | 'remove' | 'release';
 
 /**
  * ready: as wanted. progressing: on its way. failed: tried and failed. absent: not there yet.
  * lost: was there, is gone or no longer valid. blocked: waits for something that is not ours.
  */
-export type Observation = 'ready' | 'progressing' | 'failed' | 'absent' | 'lost' | 'blocked';
+export type Health = 'ready' | 'progressing' | 'failed' | 'absent' | 'lost' | 'blocked';
 
-export interface Finding {
-  readonly is: Observation;
+export interface Observation {
+  readonly health: Health;
   /** It was complete for what is wanted now, and nothing since took that away: a Pod restart does not. */
-  readonly settled: boolean;
+  readonly completed: boolean;
   /** CamelCase, for the condition. */
   readonly reason: string;
   /** A sentence without a full stop that names the object and the value it waits for. */
   readonly message: string;
   /** The object that decides. */
-  readonly by: { readonly kind: string; readonly name: string };
+  readonly involvedObject: { readonly kind: string; readonly name: string };
   /** No retry helps until a person acts. */
   readonly stalled?: boolean;
   /** Something went wrong, though it may yet mend itself: said before what is only not done. */
-  readonly troubled?: boolean;
+  readonly warning?: boolean;
   /** Since when it is so, by the object's own word (milliseconds since the epoch). */
   readonly since?: number | undefined;
   /** Of what answers others: whether it does, with however many Pods, and whatever is being changed. */
-  readonly serves?: boolean;
+  readonly available?: boolean;
   /** When it last broke off before `since`, where the object still tells. */
-  readonly brokeOffAt?: number | undefined;
+  readonly interruptedAt?: number | undefined;
   /** A change that was asked for is on its way. */
-  readonly rolling?: boolean;
+  readonly rollingOut?: boolean;
   /** Pods are gone, and nobody asked for that. */
-  readonly lost?: boolean;
+  readonly podsLost?: boolean;
   /** It is tidying up: its step is done and well without it, and only says how it stands. */
-  readonly beside?: boolean;
-  readonly due?: Due;
+  readonly nonBlocking?: boolean;
+  readonly action?: Action;
   /** Look again at this time (milliseconds since the epoch) even if nothing changes. */
-  readonly wakeAt?: number;
-  readonly learned?: Lesson;
-  readonly notes?: readonly Note[];
+  readonly requeueAt?: number;
+  readonly checkpointPatch?: CheckpointPatch;
+  readonly events?: readonly EventSpec[];
   /** An additional condition of the resource. It does not affect Ready. */
   readonly condition?: {
     readonly type: string;
@@ -115,40 +118,40 @@ export interface Finding {
     readonly message: string;
   };
   /** Pods are missing or not ready, and nothing that was seen says why: Events may. */
-  readonly unexplained?: Unexplained;
+  readonly pendingDiagnosis?: PendingDiagnosis;
   /** Of a Job: what its run stands for, as text, and how often that has failed. */
-  readonly key?: string;
+  readonly jobInputs?: string;
   readonly failures?: number;
 }
 
 /** A workload whose Pods are missing, or a Pod that is not ready. */
-export interface Unexplained {
+export interface PendingDiagnosis {
   readonly uid: string;
   readonly namespace: string;
   /** When the workload was made, in milliseconds since the epoch. */
-  readonly madeAt?: number;
+  readonly createdAt?: number;
 }
 
 /** For a Kubernetes Event. */
-export interface Note {
+export interface EventSpec {
   readonly type: 'Normal' | 'Warning';
   readonly reason: string;
   readonly message: string;
 }
 
 /** One request to the cluster, as data. Each is safe to repeat. */
-export type Due =
+export type Action =
   /** Create, unless the name is taken; ours with lost labels is taken back. */
   | {
       readonly verb: 'create';
       readonly type: ResourceType;
       readonly object: KubeObject;
-      readonly files?: Files;
-      readonly reads?: Reads;
+      readonly files?: FileTemplates;
+      readonly secretDigests?: SecretValueDigests;
       /** It had been there, as was wanted: somebody has deleted it. */
-      readonly again?: boolean;
+      readonly isRecreation?: boolean;
       /** What has to be on record before it is done: nothing else would tell of it if it were begun and gone. */
-      readonly noted?: Lesson;
+      readonly writeAhead?: CheckpointPatch;
     }
   /** Bring back what we want of an object that is ours. */
   | {
@@ -156,22 +159,22 @@ export type Due =
       readonly type: ResourceType;
       readonly object: KubeObject;
       readonly uid: string;
-      readonly files?: Files;
-      readonly reads?: Reads;
+      readonly files?: FileTemplates;
+      readonly secretDigests?: SecretValueDigests;
       readonly cause?: UpdateCause;
       /** The paths of the fields that another client changed. */
       readonly fields?: readonly string[];
       readonly why: string;
       /** A checkpoint update that is saved before the object is applied. */
-      readonly noted?: Lesson;
+      readonly writeAhead?: CheckpointPatch;
     }
   /** Create a Secret with fresh random data; once only. */
   | {
       readonly verb: 'generate';
       readonly type: ResourceType;
       readonly object: KubeObject;
-      readonly keys: Generators;
-      readonly again: boolean;
+      readonly keys: SecretGenerators;
+      readonly isRecreation: boolean;
     }
   /** Look whether an object of ours that the cache does not show is there all the same, and give it its labels back. */
   | { readonly verb: 'reclaim'; readonly type: ResourceType; readonly object: KubeObject }
@@ -181,7 +184,7 @@ export type Due =
       readonly type: ResourceType;
       readonly ref: ObjectRef;
       readonly uid: string;
-      readonly keys: Generators;
+      readonly keys: SecretGenerators;
       readonly at: string;
       /** The observed `rotated-at` annotation. If it has changed, the rotation has already happened. */
       readonly previous: string | undefined;
@@ -205,7 +208,7 @@ export type Due =
       readonly ref: ObjectRef;
       readonly patch: object;
       /** What is wanted is as before: somebody else changed the object. */
-      readonly repairs?: true;
+      readonly revertsDrift?: true;
       readonly cause?: UpdateCause;
       /** The paths of the fields that another client changed. */
       readonly fields?: readonly string[];
@@ -221,38 +224,38 @@ export type Due =
 export type UpdateCause = 'desiredState' | 'ownershipMetadata';
 
 /** File name → content; secrets in it are put in when it is written. */
-export type Files = Readonly<Record<string, Text>>;
+export type FileTemplates = Readonly<Record<string, SecretTemplate>>;
 
 /** `<secret>/<key>` → the digest of the value with which `files` were decided; another one is another decision. */
-export type Reads = Readonly<Record<string, string>>;
+export type SecretValueDigests = Readonly<Record<string, string>>;
 
 /** Key of a Secret → how its value is made. */
-export type Generators = Readonly<Record<string, Generator>>;
+export type SecretGenerators = Readonly<Record<string, SecretGenerator>>;
 
-export type Generator =
+export type SecretGenerator =
   /** Characters of [A-Za-z0-9]: safe in URLs, SQL, ini and shell. */
   | { readonly make: 'password'; readonly length: number }
   /** So many random bytes, in URL-safe base64 with padding: a key. */
   | { readonly make: 'key'; readonly bytes: number }
   /** A private key in PEM. */
-  | { readonly make: 'signing key'; readonly type: KeyType }
+  | { readonly make: 'signing key'; readonly type: PrivateKeyType }
   /** A certificate in PEM for the key named by `of`, which must precede it. */
   | {
       readonly make: 'certificate';
-      readonly of: string;
+      readonly privateKey: string;
       readonly request: CertificateRequest;
       /** The Secret with the signing CA. Without it, the certificate is self-signed. */
-      readonly by?: Source;
+      readonly issuer?: SecretVersionRef;
     }
   /** What another Secret has under this key. */
-  | { readonly make: 'copy'; readonly of: Source; readonly key: string }
+  | { readonly make: 'copy'; readonly privateKey: SecretVersionRef; readonly key: string }
   /** What is no secret. */
   | { readonly make: 'text'; readonly text: string }
   /** A fernet key directory: `0` staged, the highest primary; rotation keeps at most `keep`. */
   | { readonly make: 'fernet'; readonly keep: number };
 
 /** Another Secret, only as it was seen: if it has changed since, it is looked at again. */
-export interface Source {
+export interface SecretVersionRef {
   readonly name: string;
   readonly resourceVersion: string | undefined;
 }

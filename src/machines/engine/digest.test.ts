@@ -1,20 +1,20 @@
 import { describe, expect, it } from 'vitest';
 import { digest } from '../../../test/support/scope.ts';
-import { digestIn } from './digest.ts';
-import { isSameTerm } from './ledger.ts';
+import { namespacedDigest } from './digest.ts';
+import { isSameInputValue } from './ledger.ts';
 
 describe('a digest of contents', () => {
-  const [one, other] = [digestIn(digest, 'one'), digestIn(digest, 'other')];
+  const [one, other] = [namespacedDigest(digest, 'one'), namespacedDigest(digest, 'other')];
 
   it('is another in each namespace, and always the same in one', () => {
     expect(one('hunter2')).toMatch(/^[0-9a-f]{8}:[0-9a-f]{32}$/);
-    expect(one('hunter2')).toBe(digestIn(digest, 'one')('hunter2'));
+    expect(one('hunter2')).toBe(namespacedDigest(digest, 'one')('hunter2'));
     expect(one('hunter2').slice(9)).not.toBe(other('hunter2').slice(9));
     expect(one('hunter2').slice(9)).not.toBe(digest('hunter2').slice(9));
   });
 
   it('from another namespace does not count as a change', () => {
-    expect(isSameTerm(one('a'), other('a'))).toBe(true);
-    expect(isSameTerm(one('a'), one('b'))).toBe(false);
+    expect(isSameInputValue(one('a'), other('a'))).toBe(true);
+    expect(isSameInputValue(one('a'), one('b'))).toBe(false);
   });
 });

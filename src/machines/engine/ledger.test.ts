@@ -1,27 +1,27 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { digest, otherDigest } from '../../../test/support/scope.ts';
+import { digest, digestWithOtherKey } from '../../../test/support/scope.ts';
 import {
-  bareKey,
-  changedTerms,
-  emptyLedger,
-  hasLearned,
-  isOvertaken,
-  isProven,
-  isSameTerm,
-  isWorthKeeping,
-  keyText,
-  learn,
-  ledgerText,
-  overtake,
-  parseKey,
-  readLedger,
-  type Ledger,
+  stripInvalidationMarker,
+  changedJobInputs,
+  emptyCheckpoint,
+  containsPatch,
+  isJobRunInvalidated,
+  hasValidCheckpointSignature,
+  isSameInputValue,
+  needsPersisting,
+  serializeJobInputs,
+  applyPatch,
+  serializeCheckpoint,
+  invalidateJobRun,
+  parseJobInputs,
+  readCheckpoint,
+  type Checkpoint,
 } from './ledger.ts';
 
 const word = fc.string({ minLength: 1, maxLength: 12 });
 const words = fc.dictionary(word, word, { maxKeys: 4 });
-const ledgers: fc.Arbitrary<Ledger> = fc.record(
+const checkpoints: fc.Arbitrary<Checkpoint> = fc.record(
   {
     owner: word,
     dataID: word,
@@ -36,7 +36,7 @@ const ledgers: fc.Arbitrary<Ledger> = fc.record(
   { requiredKeys: ['jobs', 'completed', 'digests', 'volumes', 'jobOutputs', 'handledRequests'] },
 );
 
-const known: Ledger = {
+const recorded: Checkpoint = {
   owner: 'uid-1',
   dataID: 'data-1',
   release: '2025.1',
@@ -50,13 +50,13 @@ const known: Ledger = {
 
 describe('learn', () => {
   it('adds what is new, replaces what is known otherwise, and takes out what is undefined', () => {
-    const next = learn(
-      known,
+    const next = applyPatch(
+      recorded,
       { dataID: 'data-2', jobs: { 'db-sync': undefined, bootstrap: { url: 'u' } } },
       { handledRequests: { rotate: 'x=1' }, completed: { api: 'keystone:2' } },
     );
     expect(next).toEqual({
-      ...known,
+      ...recorded,
       dataID: 'data-2',
       jobs: { bootstrap: { url: 'u' } },
       completed: { api: 'keystone:2' },
@@ -65,72 +65,74 @@ describe('learn', () => {
   });
 
   it('does not forget what a lesson leaves undefined at the top', () => {
-    expect(learn(known, { owner: undefined, dataID: undefined, release: undefined })).toEqual(known);
+    expect(applyPatch(recorded, { owner: undefined, dataID: undefined, release: undefined })).toEqual(recorded);
   });
 
   it('comes to the same by lessons one after the other, and learns nothing from what it knows', () => {
     fc.assert(
-      fc.property(ledgers, ledgers, ledgers, (a, b, c) => {
-        expect(ledgerText(learn(a, b, c))).toBe(ledgerText(learn(learn(a, b), c)));
-        expect(ledgerText(learn(a, a))).toBe(ledgerText(a));
-        expect(learn(a, b).jobs).toMatchObject(b.jobs);
+      fc.property(checkpoints, checkpoints, checkpoints, (a, b, c) => {
+        expect(serializeCheckpoint(applyPatch(a, b, c))).toBe(serializeCheckpoint(applyPatch(applyPatch(a, b), c)));
+        expect(serializeCheckpoint(applyPatch(a, a))).toBe(serializeCheckpoint(a));
+        expect(applyPatch(a, b).jobs).toMatchObject(b.jobs);
       }),
     );
   });
 
   it('changes neither argument', () => {
-    const before = structuredClone(known);
-    learn(known, { jobs: { 'db-sync': undefined }, digests: { a: 'b' } });
-    expect(known).toEqual(before);
+    const before = structuredClone(recorded);
+    applyPatch(recorded, { jobs: { 'db-sync': undefined }, digests: { a: 'b' } });
+    expect(recorded).toEqual(before);
   });
 });
 
 describe('ledgerText', () => {
   it('is read back as it was, from either place', () => {
     fc.assert(
-      fc.property(ledgers, (ledger) => {
-        expect(ledgerText(readLedger(ledgerText(ledger), undefined))).toBe(ledgerText(ledger));
-        expect(ledgerText(readLedger(undefined, ledger))).toBe(ledgerText(ledger));
+      fc.property(checkpoints, (checkpoint) => {
+        expect(serializeCheckpoint(readCheckpoint(serializeCheckpoint(checkpoint), undefined))).toBe(
+          serializeCheckpoint(checkpoint),
+        );
+        expect(serializeCheckpoint(readCheckpoint(undefined, checkpoint))).toBe(serializeCheckpoint(checkpoint));
       }),
     );
   });
 
   it('does not depend on the order in which things were learned', () => {
-    const a = learn(emptyLedger, { jobs: { a: { x: '1', y: '2' }, b: {} } });
-    const b = learn(emptyLedger, { jobs: { b: {} } }, { jobs: { a: { y: '2', x: '1' } } });
-    expect(ledgerText(a)).toBe(ledgerText(b));
+    const a = applyPatch(emptyCheckpoint, { jobs: { a: { x: '1', y: '2' }, b: {} } });
+    const b = applyPatch(emptyCheckpoint, { jobs: { b: {} } }, { jobs: { a: { y: '2', x: '1' } } });
+    expect(serializeCheckpoint(a)).toBe(serializeCheckpoint(b));
   });
 });
 
 describe('readLedger', () => {
   it.each([
-    { what: 'nothing', durable: undefined, stored: undefined },
-    { what: 'no JSON', durable: '{"jobs":', stored: 'text' },
-    { what: 'JSON that is no object', durable: '[1]', stored: null },
+    { what: 'nothing', annotation: undefined, statusCopy: undefined },
+    { what: 'no JSON', annotation: '{"jobs":', statusCopy: 'text' },
+    { what: 'JSON that is no object', annotation: '[1]', statusCopy: null },
     {
       what: 'values of other types',
-      durable: '{"jobs":[],"dataID":7,"handledRequests":"x"}',
-      stored: { jobs: 3, digests: [1] },
+      annotation: '{"jobs":[],"dataID":7,"handledRequests":"x"}',
+      statusCopy: { jobs: 3, digests: [1] },
     },
-  ])('knows nothing where it finds $what', ({ durable, stored }) => {
-    expect(readLedger(durable, stored)).toEqual(emptyLedger);
+  ])('knows nothing where it finds $what', ({ annotation, statusCopy }) => {
+    expect(readCheckpoint(annotation, statusCopy)).toEqual(emptyCheckpoint);
   });
 
   it('keeps what can be read beside what cannot', () => {
     const text = JSON.stringify({ jobs: { a: { x: '1', y: 2 }, b: 'x' }, dataID: 'd', release: 1 });
-    expect(readLedger(text, undefined)).toEqual({ ...emptyLedger, jobs: { a: { x: '1' } }, dataID: 'd' });
+    expect(readCheckpoint(text, undefined)).toEqual({ ...emptyCheckpoint, jobs: { a: { x: '1' } }, dataID: 'd' });
   });
 
   it('believes the durable copy of what may never be forgotten', () => {
     const stale = {
-      ...known,
+      ...recorded,
       dataID: 'data-0',
       jobs: { 'db-sync': { image: 'keystone:0' } },
       handledRequests: { retry: '0' },
     };
-    expect(readLedger(ledgerText(known), stale)).toMatchObject({
+    expect(readCheckpoint(serializeCheckpoint(recorded), stale)).toMatchObject({
       dataID: 'data-1',
-      jobs: known.jobs,
+      jobs: recorded.jobs,
       handledRequests: { retry: '1' },
     });
   });
@@ -141,33 +143,33 @@ describe('readLedger', () => {
       completed: { api: 'keystone:2' },
       digests: { 'db-password/password': digest('b') },
     };
-    expect(readLedger(ledgerText(known), { ...known, ...fresh })).toMatchObject(fresh);
+    expect(readCheckpoint(serializeCheckpoint(recorded), { ...recorded, ...fresh })).toMatchObject(fresh);
   });
 
   it('knows all of it from the durable copy when the status is lost', () => {
-    expect(readLedger(ledgerText(known), undefined)).toEqual(known);
+    expect(readCheckpoint(serializeCheckpoint(recorded), undefined)).toEqual(recorded);
   });
 });
 
 describe('isWorthKeeping', () => {
   it.each([
-    { lesson: { jobs: { bootstrap: { url: 'u' } } }, worth: true },
-    { lesson: { jobs: { 'db-sync': undefined } }, worth: true },
-    { lesson: { dataID: 'data-2' }, worth: true },
-    { lesson: { release: '2025.2' }, worth: true },
-    { lesson: { handledRequests: { rotate: 'x' } }, worth: true },
-    { lesson: { owner: 'uid-2' }, worth: false },
-    { lesson: { completed: { api: 'keystone:2' } }, worth: false },
-    { lesson: { digests: { a: 'b' } }, worth: false },
-    { lesson: {}, worth: false },
-  ])('says $worth of $lesson', ({ lesson, worth }) => {
-    expect(isWorthKeeping(learn(known, lesson), ledgerText(known))).toBe(worth);
+    { patch: { jobs: { bootstrap: { url: 'u' } } }, expected: true },
+    { patch: { jobs: { 'db-sync': undefined } }, expected: true },
+    { patch: { dataID: 'data-2' }, expected: true },
+    { patch: { release: '2025.2' }, expected: true },
+    { patch: { handledRequests: { rotate: 'x' } }, expected: true },
+    { patch: { owner: 'uid-2' }, expected: false },
+    { patch: { completed: { api: 'keystone:2' } }, expected: false },
+    { patch: { digests: { a: 'b' } }, expected: false },
+    { patch: {}, expected: false },
+  ])('says $expected of $patch', ({ patch, expected }) => {
+    expect(needsPersisting(applyPatch(recorded, patch), serializeCheckpoint(recorded))).toBe(expected);
   });
 
   it('says so where the durable copy is missing or unreadable, unless there is nothing to keep', () => {
-    expect(isWorthKeeping(known, undefined)).toBe(true);
-    expect(isWorthKeeping(known, '{')).toBe(true);
-    expect(isWorthKeeping(emptyLedger, undefined)).toBe(false);
+    expect(needsPersisting(recorded, undefined)).toBe(true);
+    expect(needsPersisting(recorded, '{')).toBe(true);
+    expect(needsPersisting(emptyCheckpoint, undefined)).toBe(false);
   });
 });
 
@@ -180,20 +182,20 @@ describe('changedTerms', () => {
     { after: { ...before, password: digest('two') }, changed: ['password'] },
     { after: { image: 'a' }, changed: ['password'] },
     { after: { ...before, region: 'r' }, changed: ['region'] },
-    { after: { ...before, password: otherDigest('two') }, changed: [] },
+    { after: { ...before, password: digestWithOtherKey('two') }, changed: [] },
     { after: { ...before, password: '' }, changed: ['password'] },
     { after: { image: 'c', password: digest('x'), url: 'u' }, changed: ['image', 'password', 'url'] },
   ])('of $after are $changed', ({ after, changed }) => {
-    expect(changedTerms(before, after)).toEqual(changed);
-    expect(changedTerms(after, before)).toEqual(changed);
+    expect(changedJobInputs(before, after)).toEqual(changed);
+    expect(changedJobInputs(after, before)).toEqual(changed);
   });
 
   it('counts digests as equal only where both are digests, of different keys', () => {
-    expect(isSameTerm(digest('a'), otherDigest('b'))).toBe(true);
-    expect(isSameTerm(digest('a'), digest('b'))).toBe(false);
-    expect(isSameTerm(digest('a'), 'something else')).toBe(false);
-    expect(isSameTerm('deadbeef:short', otherDigest('b'))).toBe(false);
-    expect(isSameTerm(undefined, otherDigest('b'))).toBe(false);
+    expect(isSameInputValue(digest('a'), digestWithOtherKey('b'))).toBe(true);
+    expect(isSameInputValue(digest('a'), digest('b'))).toBe(false);
+    expect(isSameInputValue(digest('a'), 'something else')).toBe(false);
+    expect(isSameInputValue('deadbeef:short', digestWithOtherKey('b'))).toBe(false);
+    expect(isSameInputValue(undefined, digestWithOtherKey('b'))).toBe(false);
   });
 });
 
@@ -201,47 +203,50 @@ describe('keyText', () => {
   it('is read back as it was, whatever the order of its terms', () => {
     fc.assert(
       fc.property(words, (key) => {
-        const turned = Object.fromEntries(Object.entries(key).reverse());
-        expect(keyText(turned)).toBe(keyText(key));
-        expect(changedTerms(parseKey(keyText(key)) ?? { none: '' }, key)).toEqual([]);
+        const reversed = Object.fromEntries(Object.entries(key).reverse());
+        expect(serializeJobInputs(reversed)).toBe(serializeJobInputs(key));
+        expect(changedJobInputs(parseJobInputs(serializeJobInputs(key)) ?? { none: '' }, key)).toEqual([]);
       }),
     );
   });
 
   it.each([undefined, '', '[]', '"x"', 'null', '{'])('is no key where it says %j', (text) => {
-    expect(parseKey(text)).toBeUndefined();
+    expect(parseJobInputs(text)).toBeUndefined();
   });
 });
 
 describe('a record', () => {
-  const prove = (text: string): string => `proof of ${text}`;
-  const ledger = { ...emptyLedger, jobs: { sync: { image: 'a' } } };
+  const sign = (text: string): string => `proof of ${text}`;
+  const checkpoint = { ...emptyCheckpoint, jobs: { sync: { image: 'a' } } };
 
   it('bears a proof of all that it says', () => {
-    const text = ledgerText(ledger, prove);
-    expect(isProven(text, prove)).toBe(true);
-    expect(readLedger(text, undefined)).toEqual(ledger);
-    expect(isProven(text.replace('"a"', '"b"'), prove)).toBe(false);
-    expect(isProven(text, (said) => `another ${said}`)).toBe(false);
-    expect(isProven(ledgerText(ledger), prove)).toBe(false);
-    expect(isProven('no record', prove)).toBe(false);
-    expect(isProven(undefined, prove)).toBe(false);
+    const text = serializeCheckpoint(checkpoint, sign);
+    expect(hasValidCheckpointSignature(text, sign)).toBe(true);
+    expect(readCheckpoint(text, undefined)).toEqual(checkpoint);
+    expect(hasValidCheckpointSignature(text.replace('"a"', '"b"'), sign)).toBe(false);
+    expect(hasValidCheckpointSignature(text, (content) => `another ${content}`)).toBe(false);
+    expect(hasValidCheckpointSignature(serializeCheckpoint(checkpoint), sign)).toBe(false);
+    expect(hasValidCheckpointSignature('no record', sign)).toBe(false);
+    expect(hasValidCheckpointSignature(undefined, sign)).toBe(false);
   });
 
   it('is believed with what a later version adds', () => {
-    const { proof: _, ...rest } = { ...JSON.parse(ledgerText(ledger)), more: 'x' } as Record<string, unknown>;
+    const { proof: _, ...rest } = { ...JSON.parse(serializeCheckpoint(checkpoint)), more: 'x' } as Record<
+      string,
+      unknown
+    >;
     const sorted = JSON.stringify(Object.fromEntries(Object.entries(rest).sort(([a], [b]) => (a < b ? -1 : 1))));
-    expect(isProven(JSON.stringify({ ...rest, proof: prove(sorted) }), prove)).toBe(true);
+    expect(hasValidCheckpointSignature(JSON.stringify({ ...rest, proof: sign(sorted) }), sign)).toBe(true);
   });
 
   it('says of a key that another run was begun since, and so it is true no more', () => {
-    const key = overtake({ image: 'a' });
-    expect(isOvertaken(key)).toBe(true);
-    expect(isOvertaken({ image: 'a' })).toBe(false);
-    expect(bareKey(key)).toEqual({ image: 'a' });
+    const key = invalidateJobRun({ image: 'a' });
+    expect(isJobRunInvalidated(key)).toBe(true);
+    expect(isJobRunInvalidated({ image: 'a' })).toBe(false);
+    expect(stripInvalidationMarker(key)).toEqual({ image: 'a' });
     // A version that does not know the word runs what it says again, too.
-    expect(changedTerms(key, { image: 'a' })).toEqual(['overtaken']);
-    expect(hasLearned({ ...ledger, jobs: { sync: key } }, { jobs: { sync: key } })).toBe(true);
-    expect(hasLearned(ledger, { jobs: { sync: key } })).toBe(false);
+    expect(changedJobInputs(key, { image: 'a' })).toEqual(['overtaken']);
+    expect(containsPatch({ ...checkpoint, jobs: { sync: key } }, { jobs: { sync: key } })).toBe(true);
+    expect(containsPatch(checkpoint, { jobs: { sync: key } })).toBe(false);
   });
 });

@@ -3,11 +3,11 @@
  * database, digests of generated data. It lies in the status *and* in an annotation of a durable object, so that a lost
  * status runs nothing twice. Digests only, never data.
  */
-export interface Ledger {
+export interface Checkpoint {
   /** UID of the custom resource that wrote it last: another one means its data was taken over. */
   readonly owner?: string;
   /** Child → the key its Job succeeded with. */
-  readonly jobs: Readonly<Record<string, Key>>;
+  readonly jobs: Readonly<Record<string, JobInputs>>;
   /** Child → the image with which its workload was once complete. */
   readonly completed: Readonly<Record<string, string>>;
   /** `<secret>/<key>` → digest of what was generated. */
@@ -24,9 +24,9 @@ export interface Ledger {
 }
 
 /** What a Job's run stands for: its terms by name. A term that changes means that it has to run again. */
-export type Key = Readonly<Record<string, string>>;
+export type JobInputs = Readonly<Record<string, string>>;
 
-export const emptyLedger: Ledger = {
+export const emptyCheckpoint: Checkpoint = {
   jobs: {},
   completed: {},
   digests: {},
@@ -36,28 +36,28 @@ export const emptyLedger: Ledger = {
 };
 
 /** Later knowledge wins, entry by entry; an entry `undefined` is taken out. */
-export function learn(ledger: Ledger, ...lessons: readonly Lesson[]): Ledger {
-  const next = { ...ledger };
-  for (const lesson of lessons) {
-    if (lesson.owner !== undefined) next.owner = lesson.owner;
-    if (lesson.dataID !== undefined) next.dataID = lesson.dataID;
-    if (lesson.release !== undefined) next.release = lesson.release;
-    next.jobs = merge(next.jobs, lesson.jobs);
-    next.completed = merge(next.completed, lesson.completed);
-    next.digests = merge(next.digests, lesson.digests);
-    next.volumes = merge(next.volumes, lesson.volumes);
-    next.jobOutputs = merge(next.jobOutputs, lesson.jobOutputs);
-    next.handledRequests = merge(next.handledRequests, lesson.handledRequests);
+export function applyPatch(checkpoint: Checkpoint, ...patches: readonly CheckpointPatch[]): Checkpoint {
+  const next = { ...checkpoint };
+  for (const patch of patches) {
+    if (patch.owner !== undefined) next.owner = patch.owner;
+    if (patch.dataID !== undefined) next.dataID = patch.dataID;
+    if (patch.release !== undefined) next.release = patch.release;
+    next.jobs = mergeEntries(next.jobs, patch.jobs);
+    next.completed = mergeEntries(next.completed, patch.completed);
+    next.digests = mergeEntries(next.digests, patch.digests);
+    next.volumes = mergeEntries(next.volumes, patch.volumes);
+    next.jobOutputs = mergeEntries(next.jobOutputs, patch.jobOutputs);
+    next.handledRequests = mergeEntries(next.handledRequests, patch.handledRequests);
   }
   return next;
 }
 
 /** News for the ledger. */
-export interface Lesson {
+export interface CheckpointPatch {
   readonly owner?: string | undefined;
   readonly dataID?: string | undefined;
   readonly release?: string | undefined;
-  readonly jobs?: Readonly<Record<string, Key | undefined>>;
+  readonly jobs?: Readonly<Record<string, JobInputs | undefined>>;
   readonly completed?: Readonly<Record<string, string | undefined>>;
   readonly digests?: Readonly<Record<string, string | undefined>>;
   readonly volumes?: Readonly<Record<string, string | undefined>>;
@@ -65,12 +65,14 @@ export interface Lesson {
   readonly handledRequests?: Readonly<Record<string, string | undefined>>;
 }
 
-function merge<V>(
-  known: Readonly<Record<string, V>>,
-  news: Readonly<Record<string, V | undefined>> | undefined,
+function mergeEntries<V>(
+  current: Readonly<Record<string, V>>,
+  updates: Readonly<Record<string, V | undefined>> | undefined,
 ): Readonly<Record<string, V>> {
-  if (news === undefined || Object.keys(news).every((name) => news[name] === known[name])) return known;
-  const entries = Object.entries({ ...known, ...news }).filter((entry): entry is [string, V] => entry[1] !== undefined);
+  if (updates === undefined || Object.keys(updates).every((name) => updates[name] === current[name])) return current;
+  const entries = Object.entries({ ...current, ...updates }).filter(
+    (entry): entry is [string, V] => entry[1] !== undefined,
+  );
   return Object.fromEntries(entries);
 }
 
@@ -78,8 +80,10 @@ function merge<V>(
  * What a record may say that nothing proves, and that a person vouches for with the Secret it lies on: which Jobs ran, of
  * which release, on which volumes, so that nothing runs twice. Not which images ran: those go on though nobody allows them.
  */
-export function unprovenRecord(durable: string | undefined): string | undefined {
-  return durable === undefined ? undefined : ledgerText({ ...parseLedger(parseJson(durable)), completed: {} });
+export function sanitizeUnsignedCheckpoint(annotation: string | undefined): string | undefined {
+  return annotation === undefined
+    ? undefined
+    : serializeCheckpoint({ ...parseCheckpoint(parseJson(annotation)), completed: {} });
 }
 
 /**
@@ -87,132 +91,134 @@ export function unprovenRecord(durable: string | undefined): string | undefined 
  * request of its own travels there with the next write only, so the status may know more of that. Text that cannot be
  * read counts as nothing known.
  */
-export function readLedger(durable: string | undefined, stored: unknown): Ledger {
-  const fromStatus = parseLedger(stored);
-  const fromObject = parseLedger(parseJson(durable));
-  return learn(emptyLedger, fromStatus, {
-    ...fromObject,
-    owner: fromStatus.owner ?? fromObject.owner,
-    completed: { ...fromObject.completed, ...fromStatus.completed },
-    digests: { ...fromObject.digests, ...fromStatus.digests },
+export function readCheckpoint(annotation: string | undefined, statusCopy: unknown): Checkpoint {
+  const fromStatus = parseCheckpoint(statusCopy);
+  const fromAnnotation = parseCheckpoint(parseJson(annotation));
+  return applyPatch(emptyCheckpoint, fromStatus, {
+    ...fromAnnotation,
+    owner: fromStatus.owner ?? fromAnnotation.owner,
+    completed: { ...fromAnnotation.completed, ...fromStatus.completed },
+    digests: { ...fromAnnotation.digests, ...fromStatus.digests },
   });
 }
 
 /** Stable text: equal ledgers give equal text. With `prove` it bears a proof of what it says. */
-export function ledgerText(ledger: Ledger, prove?: (text: string) => string): string {
-  const text = JSON.stringify(sorted(ledger));
-  return prove === undefined ? text : JSON.stringify(sorted({ ...ledger, proof: prove(text) }));
+export function serializeCheckpoint(checkpoint: Checkpoint, sign?: (text: string) => string): string {
+  const text = JSON.stringify(sortKeysDeep(checkpoint));
+  return sign === undefined ? text : JSON.stringify(sortKeysDeep({ ...checkpoint, proof: sign(text) }));
 }
 
 /** Whether it bears the right proof of all that it says. */
-export function isProven(durable: string | undefined, prove: (text: string) => string): boolean {
-  const value = parseJson(durable);
+export function hasValidCheckpointSignature(annotation: string | undefined, sign: (text: string) => string): boolean {
+  const value = parseJson(annotation);
   if (!isObject(value) || typeof value['proof'] !== 'string') return false;
   const { proof, ...rest } = value;
-  return proof === prove(JSON.stringify(sorted(rest)));
+  return proof === sign(JSON.stringify(sortKeysDeep(rest)));
 }
 
 /** A term of a key on record: another run was begun after the one that succeeded, so that it is not known what is true now. */
-const overtaken = 'overtaken';
+const invalidationMarker = 'overtaken';
 
 /** The key on record is true no more, whatever is wanted: only another run makes one true again. */
-export function overtake(key: Key): Key {
-  return isOvertaken(key) ? key : { ...key, [overtaken]: 'yes' };
+export function invalidateJobRun(inputs: JobInputs): JobInputs {
+  return isJobRunInvalidated(inputs) ? inputs : { ...inputs, [invalidationMarker]: 'yes' };
 }
 
 /**
  * The same, because what the Job worked on is there no more. `job`: the UID of the one that is still there, whose success
  * says nothing.
  */
-export function outlive(key: Key, job = 'data'): Key {
-  return { ...key, [overtaken]: job };
+export function invalidateForNewData(inputs: JobInputs, jobUid = 'data'): JobInputs {
+  return { ...inputs, [invalidationMarker]: jobUid };
 }
 
-export function isOutlived(key: Key, job?: string): boolean {
-  const by = key[overtaken];
-  return by !== undefined && by !== 'yes' && (job === undefined || by === job);
+export function isInvalidatedForNewData(inputs: JobInputs, jobUid?: string): boolean {
+  const marker = inputs[invalidationMarker];
+  return marker !== undefined && marker !== 'yes' && (jobUid === undefined || marker === jobUid);
 }
 
-export function isOvertaken(key: Key): boolean {
-  return key[overtaken] !== undefined;
+export function isJobRunInvalidated(inputs: JobInputs): boolean {
+  return inputs[invalidationMarker] !== undefined;
 }
 
 /** The key without that. */
-export function bareKey({ [overtaken]: _, ...key }: Key): Key {
-  return key;
+export function stripInvalidationMarker({ [invalidationMarker]: _, ...inputs }: JobInputs): JobInputs {
+  return inputs;
 }
 
 /** Whether the ledger says all of that already. */
-export function hasLearned(ledger: Ledger, lesson: Lesson): boolean {
-  return ledgerText(learn(ledger, lesson)) === ledgerText(ledger);
+export function containsPatch(checkpoint: Checkpoint, patch: CheckpointPatch): boolean {
+  return serializeCheckpoint(applyPatch(checkpoint, patch)) === serializeCheckpoint(checkpoint);
 }
 
 /** Whether the durable copy has to be written: what costs nothing when it is lost is not worth a request. */
-export function isWorthKeeping(ledger: Ledger, durable: string | undefined): boolean {
-  const kept = parseLedger(parseJson(durable));
-  return ledgerText(essential(ledger)) !== ledgerText(essential(kept));
+export function needsPersisting(checkpoint: Checkpoint, annotation: string | undefined): boolean {
+  const persisted = parseCheckpoint(parseJson(annotation));
+  return serializeCheckpoint(durableFields(checkpoint)) !== serializeCheckpoint(durableFields(persisted));
 }
 
-function essential({ owner: _, ...ledger }: Ledger): Ledger {
-  return { ...ledger, completed: {}, digests: {} };
+function durableFields({ owner: _, ...checkpoint }: Checkpoint): Checkpoint {
+  return { ...checkpoint, completed: {}, digests: {} };
 }
 
 /**
  * Returns the names of the terms that differ between two keys. Digests made with different digest keys cannot be compared
  * and count as equal. For those terms, `known` is compared instead: the checkpoint's copy of `before`, which may have newer digests.
  */
-export function changedTerms(before: Key, after: Key, known: Key = before): readonly string[] {
+export function changedJobInputs(before: JobInputs, after: JobInputs, recorded: JobInputs = before): readonly string[] {
   const names = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort();
   return names.filter(
     (name) =>
       before[name] !== after[name] &&
-      !(isSameTerm(before[name], after[name]) && isSameTerm(known[name] ?? before[name], after[name])),
+      !(isSameInputValue(before[name], after[name]) && isSameInputValue(recorded[name] ?? before[name], after[name])),
   );
 }
 
 const digestPattern = /^[0-9a-f]{8}:[0-9a-f]{32}$/;
 
-export function isSameTerm(a: string | undefined, b: string | undefined): boolean {
+export function isSameInputValue(a: string | undefined, b: string | undefined): boolean {
   if (a === b) return true;
   if (a === undefined || b === undefined) return false;
   return digestPattern.test(a) && digestPattern.test(b) && a.slice(0, 8) !== b.slice(0, 8);
 }
 
-export function keyText(key: Key): string {
-  return JSON.stringify(sorted(key));
+export function serializeJobInputs(inputs: JobInputs): string {
+  return JSON.stringify(sortKeysDeep(inputs));
 }
 
-export function parseKey(text: string | undefined): Key | undefined {
+export function parseJobInputs(text: string | undefined): JobInputs | undefined {
   const value = parseJson(text);
-  return isObject(value) ? stringsOf(value) : undefined;
+  return isObject(value) ? stringEntries(value) : undefined;
 }
 
-function parseLedger(value: unknown): Ledger {
-  if (!isObject(value)) return emptyLedger;
+function parseCheckpoint(value: unknown): Checkpoint {
+  if (!isObject(value)) return emptyCheckpoint;
   const jobs = isObject(value['jobs'])
     ? Object.fromEntries(
-        Object.entries(value['jobs']).flatMap(([id, key]) => (isObject(key) ? [[id, stringsOf(key)] as const] : [])),
+        Object.entries(value['jobs']).flatMap(([id, inputs]) =>
+          isObject(inputs) ? [[id, stringEntries(inputs)] as const] : [],
+        ),
       )
     : {};
   return {
-    ...text(value, 'owner'),
-    ...text(value, 'dataID'),
-    ...text(value, 'release'),
+    ...pickString(value, 'owner'),
+    ...pickString(value, 'dataID'),
+    ...pickString(value, 'release'),
     jobs,
-    completed: stringsOf(value['completed']),
-    digests: stringsOf(value['digests']),
-    volumes: stringsOf(value['volumes']),
-    jobOutputs: stringsOf(value['jobOutputs']),
-    handledRequests: stringsOf(value['handledRequests']),
+    completed: stringEntries(value['completed']),
+    digests: stringEntries(value['digests']),
+    volumes: stringEntries(value['volumes']),
+    jobOutputs: stringEntries(value['jobOutputs']),
+    handledRequests: stringEntries(value['handledRequests']),
   };
 }
 
-function text<N extends string>(value: Record<string, unknown>, name: N): Partial<Record<N, string>> {
+function pickString<N extends string>(value: Record<string, unknown>, name: N): Partial<Record<N, string>> {
   const found = value[name];
   return typeof found === 'string' ? ({ [name]: found } as Partial<Record<N, string>>) : {};
 }
 
-function stringsOf(value: unknown): Record<string, string> {
+function stringEntries(value: unknown): Record<string, string> {
   if (!isObject(value)) return {};
   return Object.fromEntries(
     Object.entries(value).filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
@@ -232,11 +238,11 @@ function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function sorted(value: unknown): unknown {
+function sortKeysDeep(value: unknown): unknown {
   if (!isObject(value)) return value;
   return Object.fromEntries(
     Object.keys(value)
       .sort()
-      .map((key) => [key, sorted(value[key])]),
+      .map((key) => [key, sortKeysDeep(value[key])]),
   );
 }

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { scopeWith } from '../../../test/support/scope.ts';
+import { createRenderContext } from '../../../test/support/scope.ts';
 import { Builtin } from '../../kube/object.ts';
-import type { Child, Due, Finding, Lock } from './child.ts';
-import { Locks } from './locks.ts';
+import type { ManagedResource, Action, Observation, JobLock } from './child.ts';
+import { JobLocks } from './locks.ts';
 
-type Holds = ReturnType<Lock<unknown>['holds']>;
+type HolderState = ReturnType<JobLock<unknown>['holderState']>;
 
-const scope = scopeWith();
-const away = (id: string): Due => ({
+const scope = createRenderContext();
+const deleteAction = (id: string): Action => ({
   verb: 'delete',
   type: Builtin.Job,
   ref: { namespace: 'ns', name: `a-${id}` },
@@ -16,40 +16,40 @@ const away = (id: string): Due => ({
   why: 'another goes first',
 });
 
-function jobs(holds: Readonly<Record<string, Holds>>): Child<unknown>[] {
-  return Object.entries(holds).map(([id, holder]) => ({
+function jobs(states: Readonly<Record<string, HolderState>>): ManagedResource<unknown>[] {
+  return Object.entries(states).map(([id, state]) => ({
     id,
     type: Builtin.Job,
     verb: 'run',
     holds: 'nothing',
-    lock: { name: 'database', holds: () => holder },
-    nameIn: () => `a-${id}`,
-    look: () => begins(id),
+    lock: { name: 'database', holderState: () => state },
+    name: () => `a-${id}`,
+    observe: () => pendingJob(id),
   }));
 }
 
 /** What a Job that has to run finds. */
-function begins(id: string): Finding {
+function pendingJob(id: string): Observation {
   const object = { apiVersion: 'batch/v1', kind: 'Job', metadata: { name: `a-${id}`, namespace: 'ns' } };
   return {
-    is: 'absent',
-    settled: false,
+    health: 'absent',
+    completed: false,
     reason: 'NotRun',
     message: 'it has not run yet',
-    by: { kind: 'Job', name: `a-${id}` },
-    due: { verb: 'create', type: Builtin.Job, object },
+    involvedObject: { kind: 'Job', name: `a-${id}` },
+    action: { verb: 'create', type: Builtin.Job, object },
   };
 }
 
 /** The outcome for each Job: it begins, it deletes another Job, or it reports a reason and the Job that it waits for. */
-function outcomes(holds: Readonly<Record<string, Holds>>): string[] {
-  const children = jobs(holds);
-  const locks = new Locks(children, scope);
-  return children.map((child) => {
-    const { due, reason, message } = locks.guard(child, child.look(scope));
-    if (due?.verb === 'create') return 'begins';
-    if (due?.verb === 'delete') return `takes ${due.ref.name} away`;
-    const others = children.filter((other) => other !== child).map((other) => `Job/${other.nameIn(scope)}`);
+function outcomes(states: Readonly<Record<string, HolderState>>): string[] {
+  const resources = jobs(states);
+  const locks = new JobLocks(resources, scope);
+  return resources.map((managed) => {
+    const { action, reason, message } = locks.guard(managed, managed.observe(scope));
+    if (action?.verb === 'create') return 'begins';
+    if (action?.verb === 'delete') return `takes ${action.ref.name} away`;
+    const others = resources.filter((other) => other !== managed).map((other) => `Job/${other.name(scope)}`);
     return `${reason}: ${others.filter((name) => message.includes(name)).join()}`;
   });
 }
@@ -65,22 +65,28 @@ describe('Of the Jobs with one lock', () => {
   });
 
   it('a later one that has not started gives way, and an earlier one does not', () => {
-    expect(outcomes({ make: undefined, sync: away('sync') })[0]).toBe('takes a-sync away');
-    expect(outcomes({ make: away('make'), sync: undefined })[1]).toBe('Waiting: Job/a-make');
+    expect(outcomes({ make: undefined, sync: deleteAction('sync') })[0]).toBe('takes a-sync away');
+    expect(outcomes({ make: deleteAction('make'), sync: undefined })[1]).toBe('Waiting: Job/a-make');
   });
 
   it('one with another lock, or none, waits for nobody', () => {
-    const [make, sync] = jobs({ make: 'at work', sync: undefined }) as [Child<unknown>, Child<unknown>];
-    const other = { ...sync, lock: { name: 'catalog', holds: () => undefined } };
-    const { lock: _, ...free } = sync;
-    for (const child of [other, free]) {
-      expect(new Locks([make, child], scope).guard(child, begins('sync')).due?.verb).toBe('create');
+    const [make, sync] = jobs({ make: 'at work', sync: undefined }) as [
+      ManagedResource<unknown>,
+      ManagedResource<unknown>,
+    ];
+    const other = { ...sync, lock: { name: 'catalog', holderState: () => undefined } };
+    const { lock: _, ...unlocked } = sync;
+    for (const managed of [other, unlocked]) {
+      expect(new JobLocks([make, managed], scope).guard(managed, pendingJob('sync')).action?.verb).toBe('create');
     }
   });
 
   it('what is not about to begin is left as it was found', () => {
-    const [make, sync] = jobs({ make: 'at work', sync: undefined }) as [Child<unknown>, Child<unknown>];
-    const { due: _, ...found } = begins('sync');
-    expect(new Locks([make, sync], scope).guard(sync, found)).toEqual(found);
+    const [make, sync] = jobs({ make: 'at work', sync: undefined }) as [
+      ManagedResource<unknown>,
+      ManagedResource<unknown>,
+    ];
+    const { action: _, ...observation } = pendingJob('sync');
+    expect(new JobLocks([make, sync], scope).guard(sync, observation)).toEqual(observation);
   });
 });

@@ -1,28 +1,28 @@
-import type { Child, Finding } from './child.ts';
-import type { Scope } from './scope.ts';
+import type { ManagedResource, Observation } from './child.ts';
+import type { RenderContext } from './scope.ts';
 
 /**
  * Jobs that must not run beside each other: what is wanted may change, and make an earlier one due, while a later one is
  * at work. Who comes first in the order of the steps goes first; a later one that has not started gives way.
  */
-export class Locks {
-  readonly #children: readonly Child<unknown>[];
-  readonly #scope: Scope<unknown>;
-  readonly #taken = new Map<string, Child<unknown>>();
+export class JobLocks {
+  readonly #resources: readonly ManagedResource<unknown>[];
+  readonly #scope: RenderContext<unknown>;
+  readonly #acquired = new Map<string, ManagedResource<unknown>>();
 
   /** `children` in the order of the steps. */
-  constructor(children: readonly Child<unknown>[], scope: Scope<unknown>) {
-    this.#children = children;
+  constructor(resources: readonly ManagedResource<unknown>[], scope: RenderContext<unknown>) {
+    this.#resources = resources;
     this.#scope = scope;
   }
 
   /** The finding, without beginning what would run beside another. */
-  guard(child: Child<unknown>, finding: Finding): Finding {
-    const { due, ...rest } = finding;
-    const { lock } = child;
-    if (lock === undefined || due?.verb !== 'create') return finding;
-    const waits = (other: Child<unknown>): Finding => {
-      const [name, holder] = [child, other].map((one) => `${one.type.kind}/${one.nameIn(this.#scope)}`);
+  guard(managed: ManagedResource<unknown>, observation: Observation): Observation {
+    const { action, ...rest } = observation;
+    const { lock } = managed;
+    if (lock === undefined || action?.verb !== 'create') return observation;
+    const waitFor = (other: ManagedResource<unknown>): Observation => {
+      const [name, holder] = [managed, other].map((job) => `${job.type.kind}/${job.name(this.#scope)}`);
       return {
         ...rest,
         reason: 'Waiting',
@@ -30,17 +30,17 @@ export class Locks {
       };
     };
     let isLater = false;
-    for (const other of this.#children) {
-      if (other.id === child.id) isLater = true;
+    for (const other of this.#resources) {
+      if (other.id === managed.id) isLater = true;
       else if (other.lock?.name === lock.name) {
-        const by = other.lock.holds(this.#scope);
-        if (by === 'at work' || (by !== undefined && !isLater)) return waits(other);
-        if (by !== undefined) return { ...waits(other), due: by };
+        const holderState = other.lock.holderState(this.#scope);
+        if (holderState === 'at work' || (holderState !== undefined && !isLater)) return waitFor(other);
+        if (holderState !== undefined) return { ...waitFor(other), action: holderState };
       }
     }
-    const first = this.#taken.get(lock.name);
-    if (first !== undefined) return waits(first);
-    this.#taken.set(lock.name, child);
-    return finding;
+    const currentHolder = this.#acquired.get(lock.name);
+    if (currentHolder !== undefined) return waitFor(currentHolder);
+    this.#acquired.set(lock.name, managed);
+    return observation;
   }
 }

@@ -1,259 +1,313 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { Annotation } from './annotations.ts';
-import { misread } from './asked.ts';
-import { membersOf, type Child, type Due, type Finding, type Foreign, type Note, type Unexplained } from './child.ts';
-import { deletionOf } from './deletion.ts';
-import { digestIn } from './digest.ts';
-import { lookAt, toleratedIn } from './images.ts';
-import { reachedBy, type Kind, type Told } from './kind.ts';
-import { keyText, learn, outlive, overtake, type Key, type Ledger, type Lesson } from './ledger.ts';
-import { Locks } from './locks.ts';
-import { fact, fold, type Facts, type Lifecycle, type StepFact } from './machine/facts.ts';
-import { selectorFor } from './ownership.ts';
-import { completeTransfer, trackPeers } from './recreation.ts';
-import type { Resource } from './resource.ts';
-import { isGatedRotation, pendingRotation } from './rotation-gate.ts';
-import { type Attempts, type Scope, type SecretView } from './scope.ts';
-import { peerTrouble, type Serving } from './status/peers.ts';
-import { servingOf } from './status/serving.ts';
-import type { World } from './world.ts';
+import { invalidAnnotationEvents } from './asked.ts';
+import {
+  expandInstances,
+  type ManagedResource,
+  type Action,
+  type Observation,
+  type ExternalRef,
+  type EventSpec,
+  type PendingDiagnosis,
+} from './child.ts';
+import { planDeletion } from './deletion.ts';
+import { namespacedDigest } from './digest.ts';
+import { observeWithImagePolicy, describeToleratedImage } from './images.ts';
+import { resolveIngressRules, type KindDefinition, type ConditionInput } from './kind.ts';
+import {
+  serializeJobInputs,
+  applyPatch,
+  invalidateForNewData,
+  invalidateJobRun,
+  type JobInputs,
+  type Checkpoint,
+  type CheckpointPatch,
+} from './ledger.ts';
+import { JobLocks } from './locks.ts';
+import {
+  createStepStatus,
+  aggregateStep,
+  type MachineInput,
+  type LifecyclePhase,
+  type StepStatus,
+} from './machine/facts.ts';
+import { selectorLabels } from './ownership.ts';
+import { completeOwnershipTransfer, trackMissingDependencies } from './recreation.ts';
+import type { CustomResource } from './resource.ts';
+import { isGatedRotation, rotationPendingCondition } from './rotation-gate.ts';
+import { type FailedJobAttempts, type RenderContext, type CachedSecret } from './scope.ts';
+import { dependencyNotReady, type ServiceAvailability } from './status/peers.ts';
+import { computeAvailability } from './status/serving.ts';
+import type { ClusterSnapshot } from './world.ts';
 
 /** A resource, its children and what is to be done about each, at one instant. */
-export interface View {
-  readonly facts: Facts;
+export interface ObservedState {
+  readonly machineInput: MachineInput;
   /** By child id; and, while deleting, by deletion step. */
-  readonly dues: ReadonlyMap<string, readonly Due[]>;
-  readonly ledger: Ledger;
-  readonly attempts: Attempts;
-  readonly notes: readonly Note[];
-  readonly wakeAt: number | undefined;
-  readonly foreign: readonly Foreign[];
-  readonly unexplained: readonly Unexplained[];
+  readonly actions: ReadonlyMap<string, readonly Action[]>;
+  readonly checkpoint: Checkpoint;
+  readonly attempts: FailedJobAttempts;
+  readonly events: readonly EventSpec[];
+  readonly requeueAt: number | undefined;
+  readonly watches: readonly ExternalRef[];
+  readonly pendingDiagnoses: readonly PendingDiagnosis[];
   readonly kindStatus: Readonly<Record<string, unknown>>;
-  readonly serving: Serving;
-  readonly conditions?: readonly Told[];
+  readonly availability: ServiceAvailability;
+  readonly conditions?: readonly ConditionInput[];
   /** What runs by an image that is not allowed, because it did so before. */
-  readonly tolerated?: string | undefined;
+  readonly toleratedImageMessage?: string | undefined;
 }
 
 /** A child, or one of several that it stands for, and what was found. */
-interface Seen {
+interface ObservedResource {
   /** The id by which the machine knows it. */
-  readonly part: string;
-  readonly child: Child<unknown>;
-  readonly finding: Finding;
+  readonly declarationId: string;
+  readonly managed: ManagedResource<unknown>;
+  readonly observation: Observation;
 }
 
 /** Pure: reads the world through `lookup` and folds what it sees. */
-export function observe(kind: Kind, cr: Resource<unknown>, cluster: World): View {
-  const { world, hasMissingPeer } = trackPeers(cr, cluster);
+export function observeCustomResource(
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+  cluster: ClusterSnapshot,
+): ObservedState {
+  const { snapshot, hasMissingDependency } = trackMissingDependencies(cr, cluster);
   const lifecycle = lifecycleOf(cr);
-  let scope = scopeFor(kind, cr, world, world.ledger);
-  for (const rebase of [(first: Scope<unknown>) => rewritten(kind, first), ...(kind.plan.rebase ?? [])]) {
-    const lesson = rebase(scope);
-    if (lesson !== undefined) scope = scopeFor(kind, cr, world, learn(scope.record, lesson));
+  let scope = createRenderContext(kind, cr, snapshot, snapshot.checkpoint);
+  for (const hook of [
+    (initialScope: RenderContext<unknown>) => patchForRestoredSecrets(kind, initialScope),
+    ...(kind.plan.onDataReplaced ?? []),
+  ]) {
+    const patch = hook(scope);
+    if (patch !== undefined) scope = createRenderContext(kind, cr, snapshot, applyPatch(scope.checkpoint, patch));
   }
-  const ledger = scope.record;
-  const seen: Seen[] = [];
-  const steps: Record<string, StepFact> = {};
-  const locks = new Locks(membersOf(kind.children, scope), scope);
+  const checkpoint = scope.checkpoint;
+  const observedResources: ObservedResource[] = [];
+  const steps: Record<string, StepStatus> = {};
+  const locks = new JobLocks(expandInstances(kind.managedResources, scope), scope);
   // The API server lets nothing new in, and what is there goes: neither is for us to mend.
-  const ending = world.namespaceTerminating && lifecycle !== 'deleting' ? endingOf(scope) : undefined;
-  let isOpen = false;
+  const terminationStatus =
+    snapshot.namespaceTerminating && lifecycle !== 'deleting' ? namespaceTerminatingStatus(scope) : undefined;
+  let hasIncompleteStep = false;
   for (const [name, step] of Object.entries(kind.plan.steps)) {
-    const need = unmetNeed(scope, step.needs ?? []);
-    const isHeld = need !== undefined || (step.when === 'kept' && isOpen);
-    const found = step.apply.flatMap((part) =>
-      membersOf([part], scope).map((child) => {
-        const observed = completeTransfer(scope, child, lookAt(kind, scope, child));
-        const finding = locks.guard(child, withheld(observed, isHeld));
-        return { part: part.id, child, finding };
+    const dependencyStatus = findUnreadyDependency(scope, step.dependsOn ?? []);
+    const isCreationBlocked = dependencyStatus !== undefined || (step.order === 'kept' && hasIncompleteStep);
+    const stepResources = step.resources.flatMap((declared) =>
+      expandInstances([declared], scope).map((managed) => {
+        const observed = completeOwnershipTransfer(scope, managed, observeWithImagePolicy(kind, scope, managed));
+        const observation = locks.guard(managed, suppressCreation(observed, isCreationBlocked));
+        return { declarationId: declared.id, managed, observation };
       }),
     );
-    seen.push(...found);
-    const findings = found.map(withoutGatedRotation).map(({ finding }) => finding);
-    const folded: StepFact = inEnding(fold(findings, need), ending);
-    isOpen ||= folded.is !== 'done';
-    steps[name] = folded;
+    observedResources.push(...stepResources);
+    const observations = stepResources.map(withoutGatedRotation).map(({ observation }) => observation);
+    const stepStatus: StepStatus = withTermination(aggregateStep(observations, dependencyStatus), terminationStatus);
+    hasIncompleteStep ||= stepStatus.health !== 'done';
+    steps[name] = stepStatus;
   }
-  const findings = seen.map(({ finding }) => finding);
-  const rotation = seen.find(({ child, finding }) => isGatedRotation(child, finding));
-  const pending = rotation && pendingRotation(cr, rotation.child, Object.values(steps), world);
-  const actionable = pending === undefined ? seen : seen.map(withoutGatedRotation);
-  const dues = ending === undefined ? duesOf(actionable, hasMissingPeer()) : new Map<string, readonly Due[]>();
-  const deletion = lifecycle === 'deleting' ? deletionOf(kind, scope, world) : undefined;
-  for (const [step, due] of Object.entries(deletion?.dues ?? {})) dues.set(step, due);
-  const all = [...findings, ...(deletion?.findings ?? [])];
-  const learned = learn(
-    ledger,
+  const observations = observedResources.map(({ observation }) => observation);
+  const rotation = observedResources.find(({ managed, observation }) => isGatedRotation(managed, observation));
+  const pending = rotation && rotationPendingCondition(cr, rotation.managed, Object.values(steps), snapshot);
+  const actionable = pending === undefined ? observedResources : observedResources.map(withoutGatedRotation);
+  const actions =
+    terminationStatus === undefined
+      ? collectActions(actionable, hasMissingDependency())
+      : new Map<string, readonly Action[]>();
+  const deletion = lifecycle === 'deleting' ? planDeletion(kind, scope, snapshot) : undefined;
+  for (const [step, stepActions] of Object.entries(deletion?.actions ?? {})) actions.set(step, stepActions);
+  const all = [...observations, ...(deletion?.observations ?? [])];
+  const nextCheckpoint = applyPatch(
+    checkpoint,
     { owner: cr.metadata.uid },
-    deletion?.lesson ?? {},
-    ...all.map((finding) => finding.learned ?? {}),
+    deletion?.checkpointPatch ?? {},
+    ...all.map((observation) => observation.checkpointPatch ?? {}),
   );
-  const conditions: readonly Told[] = [
-    ...(kind.plan.conditions?.({ ...scope, record: learned }) ?? []),
-    ...findings.flatMap(({ condition }) => condition ?? []),
+  const conditions: readonly ConditionInput[] = [
+    ...(kind.plan.conditions?.({ ...scope, checkpoint: nextCheckpoint }) ?? []),
+    ...observations.flatMap(({ condition }) => condition ?? []),
     ...(pending ? [pending] : []),
   ];
-  const wakes = [...all, ...conditions].flatMap(({ wakeAt }) => wakeAt ?? []);
+  const requeueTimes = [...all, ...conditions].flatMap(({ requeueAt }) => requeueAt ?? []);
   return {
-    facts: { lifecycle, steps, deletion: deletion?.facts ?? untouched },
-    dues,
-    ledger: learned,
-    attempts: attemptsOf(seen, world.attempts),
-    notes: [
-      ...(world.unproven ?? []),
-      ...misread(kind, cr),
-      ...takenBack(cr, ledger),
-      ...all.flatMap((finding) => finding.notes ?? []),
-      ...(deletion?.notes ?? []),
+    machineInput: { lifecycle, steps, deletion: deletion?.steps ?? deletionNotStarted },
+    actions,
+    checkpoint: nextCheckpoint,
+    attempts: updateAttempts(observedResources, snapshot.attempts),
+    events: [
+      ...(snapshot.unsignedCheckpointEvents ?? []),
+      ...invalidAnnotationEvents(kind, cr),
+      ...readoptionEvents(cr, checkpoint),
+      ...all.flatMap((observation) => observation.events ?? []),
+      ...(deletion?.events ?? []),
     ],
-    wakeAt: wakes.length === 0 ? undefined : Math.min(...wakes),
-    unexplained: findings.flatMap((finding) => finding.unexplained ?? []),
-    foreign: seen.flatMap(({ child }) => child.foreign?.(scope) ?? []),
-    kindStatus: { ...kind.plan.status?.({ ...scope, record: learned }), ...scaleOf(kind, scope) },
-    serving: servingOf(kind, scope, findings),
+    requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
+    pendingDiagnoses: observations.flatMap((observation) => observation.pendingDiagnosis ?? []),
+    watches: observedResources.flatMap(({ managed }) => managed.watches?.(scope) ?? []),
+    kindStatus: { ...kind.plan.status?.({ ...scope, checkpoint: nextCheckpoint }), ...scaleStatus(kind, scope) },
+    availability: computeAvailability(kind, scope, observations),
     conditions,
-    tolerated: toleratedIn(kind, scope),
+    toleratedImageMessage: describeToleratedImage(kind, scope),
   };
 }
 
 /** A rotation that has not started must not make its resource unready, because it waits for that resource to be Ready. */
-function withoutGatedRotation(seen: Seen): Seen {
-  const { due: _, ...finding } = seen.finding;
-  return isGatedRotation(seen.child, seen.finding) ? { ...seen, finding } : seen;
+function withoutGatedRotation(observed: ObservedResource): ObservedResource {
+  const { action: _, ...observation } = observed.observation;
+  return isGatedRotation(observed.managed, observed.observation) ? { ...observed, observation } : observed;
 }
 
 /** For the subresource `scale`. */
-function scaleOf(kind: Kind, scope: Scope<unknown>): { replicas?: number; selector?: string } {
-  const workload = kind.children.find(({ id }) => id === kind.plan.scales);
+function scaleStatus(kind: KindDefinition, scope: RenderContext<unknown>): { replicas?: number; selector?: string } {
+  const workload = kind.managedResources.find(({ id }) => id === kind.plan.scaleTarget);
   if (workload === undefined) return {};
-  const live = scope.lookup.get(workload.type, { namespace: scope.namespace, name: workload.nameIn(scope) });
-  const labels = Object.entries(selectorFor(scope, workload.id));
+  const live = scope.lookup.get(workload.type, { namespace: scope.namespace, name: workload.name(scope) });
+  const labels = Object.entries(selectorLabels(scope, workload.id));
   return {
     replicas: (live?.['spec'] as { replicas?: number } | undefined)?.replicas ?? 0,
     selector: labels.map(([name, value]) => `${name}=${value}`).join(','),
   };
 }
 
-const untouched: Facts['deletion'] = {
-  Unreferenced: fact('todo'),
-  Stopped: fact('todo'),
-  CleanedUp: fact('todo'),
-  Removed: fact('todo'),
+const deletionNotStarted: MachineInput['deletion'] = {
+  Unreferenced: createStepStatus('todo'),
+  Stopped: createStepStatus('todo'),
+  CleanedUp: createStepStatus('todo'),
+  Removed: createStepStatus('todo'),
 };
 
-function lifecycleOf(cr: KubeObject): Lifecycle {
+function lifecycleOf(cr: KubeObject): LifecyclePhase {
   if (cr.metadata.deletionTimestamp !== undefined) return 'deleting';
   return cr.metadata.annotations?.[Annotation.paused] === 'true' ? 'paused' : 'live';
 }
 
-export function scopeFor(kind: Kind, cr: Resource<unknown>, world: World, record: Ledger): Scope<unknown> {
+export function createRenderContext(
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+  snapshot: ClusterSnapshot,
+  checkpoint: Checkpoint,
+): RenderContext<unknown> {
   return {
     kind: kind.declaration.kind,
     cr,
     name: cr.metadata.name,
     namespace: cr.metadata.namespace ?? '',
-    settings: world.settings,
-    now: world.now,
-    lookup: world.lookup,
-    record,
-    stored: world.stored,
-    ran: world.ran,
-    attempts: world.attempts,
-    digest: digestIn(world.digest, cr.metadata.namespace ?? ''),
-    prove: world.digest,
-    namespaceTerminating: world.namespaceTerminating,
-    asked: (name) => {
+    settings: snapshot.settings,
+    now: snapshot.now,
+    lookup: snapshot.lookup,
+    checkpoint,
+    statusCheckpoint: snapshot.statusCheckpoint,
+    deployedImages: snapshot.deployedImages,
+    attempts: snapshot.attempts,
+    digest: namespacedDigest(snapshot.digest, cr.metadata.namespace ?? ''),
+    sign: snapshot.digest,
+    namespaceTerminating: snapshot.namespaceTerminating,
+    pendingRequest: (name) => {
       const value = cr.metadata.annotations?.[Annotation[name]];
-      return value === undefined || record.handledRequests[name] === value ? undefined : value;
+      return value === undefined || checkpoint.handledRequests[name] === value ? undefined : value;
     },
-    reached: reachedBy(kind, world.kinds),
-    resource: world.peer,
-    uses: (use) => kind.plan.uses?.[use]?.ref(cr.spec) !== undefined,
-    peer: (use) => {
-      const wanted = kind.plan.uses?.[use];
-      if (wanted === undefined) throw new Error(`${kind.declaration.kind} does not declare the dependency '${use}'`);
-      const name = wanted.ref(cr.spec);
+    ingressRules: resolveIngressRules(kind, snapshot.kinds),
+    getCustomResource: snapshot.getCustomResource,
+    hasDependency: (dependencyName) => kind.plan.dependencies?.[dependencyName]?.ref(cr.spec) !== undefined,
+    dependency: (dependencyName) => {
+      const dependency = kind.plan.dependencies?.[dependencyName];
+      if (dependency === undefined)
+        throw new Error(`${kind.declaration.kind} does not declare the dependency '${dependencyName}'`);
+      const name = dependency.ref(cr.spec);
       if (name === undefined)
         throw new Error(
-          `${kind.declaration.kind}/${cr.metadata.name} has no reference for the optional dependency '${use}'`,
+          `${kind.declaration.kind}/${cr.metadata.name} has no reference for the optional dependency '${dependencyName}'`,
         );
-      return { kind: wanted.kind, name, object: world.peer(wanted.kind, name) };
+      return { kind: dependency.kind, name, object: snapshot.getCustomResource(dependency.kind, name) };
     },
   };
 }
 
-const workloads: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
+const workloadKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
 
 /**
  * What is to be done, by child. What runs in Pods is begun or changed when its Secrets are as wanted: a Pod that started on
  * an older password would count as one with the new. While nobody can say what a configuration should be, nobody can say
  * whether Pods have another one: they stay as they are.
  */
-function duesOf(seen: readonly Seen[], hasMissingPeer: boolean): Map<string, readonly Due[]> {
-  const secrets = seen.filter(({ child }) => child.type.kind === 'Secret');
-  const isDue = secrets.some(({ finding: { due } }) => due !== undefined && due.verb !== 'reclaim');
-  // The configuration has the only copy of the key that was there before.
-  const isInvalid = secrets.some(
-    ({ child, finding }) => child.verb === 'generate' && finding.reason === 'SecretInvalid',
+function collectActions(
+  observedResources: readonly ObservedResource[],
+  hasMissingDependency: boolean,
+): Map<string, readonly Action[]> {
+  const secrets = observedResources.filter(({ managed }) => managed.type.kind === 'Secret');
+  const hasPendingSecret = secrets.some(
+    ({ observation: { action } }) => action !== undefined && action.verb !== 'reclaim',
   );
-  const isReplaced = isInvalid || seen.some(({ finding }) => finding.reason === 'KeyReplaced');
-  const isUnknown =
-    isReplaced || secrets.some(({ child, finding }) => child.verb === 'apply' && finding.is === 'blocked');
+  // The configuration has the only copy of the key that was there before.
+  const hasInvalidSecret = secrets.some(
+    ({ managed, observation }) => managed.verb === 'generate' && observation.reason === 'SecretInvalid',
+  );
+  const isKeyReplaced =
+    hasInvalidSecret || observedResources.some(({ observation }) => observation.reason === 'KeyReplaced');
+  const isConfigUnknown =
+    isKeyReplaced ||
+    secrets.some(({ managed, observation }) => managed.verb === 'apply' && observation.health === 'blocked');
   // A volume that is being deleted goes when its Pod ends: whoever is to save what is on it needs that Pod.
-  const isGoing = seen.some(({ finding }) => finding.reason === 'VolumeTerminating');
-  const mayBe = ({ type }: Child<unknown>, { verb }: Due): boolean => {
-    const isWorkload = workloads.includes(type.kind);
-    if (isReplaced && type.kind === 'Secret' && verb === 'apply') return false;
-    if (isGoing && isWorkload && verb !== 'create') return false;
-    const waits = ((isDue || isInvalid) && type.kind === 'Job') || ((isDue || isUnknown) && isWorkload);
-    return !(waits && (verb === 'create' || verb === 'apply'));
+  const isVolumeTerminating = observedResources.some(({ observation }) => observation.reason === 'VolumeTerminating');
+  const isActionAllowed = ({ type }: ManagedResource<unknown>, { verb }: Action): boolean => {
+    const isWorkload = workloadKinds.includes(type.kind);
+    if (isKeyReplaced && type.kind === 'Secret' && verb === 'apply') return false;
+    if (isVolumeTerminating && isWorkload && verb !== 'create') return false;
+    const mustWait =
+      ((hasPendingSecret || hasInvalidSecret) && type.kind === 'Job') ||
+      ((hasPendingSecret || isConfigUnknown) && isWorkload);
+    return !(mustWait && (verb === 'create' || verb === 'apply'));
   };
-  const dues = new Map<string, readonly Due[]>();
-  for (const { part, child, finding } of seen) {
-    const { due } = finding;
-    if (hasMissingPeer && due?.verb === 'apply' && due.cause === 'desiredState') continue;
-    if (due !== undefined && mayBe(child, due)) dues.set(part, [...(dues.get(part) ?? []), due]);
+  const actions = new Map<string, readonly Action[]>();
+  for (const { declarationId, managed, observation } of observedResources) {
+    const { action } = observation;
+    if (hasMissingDependency && action?.verb === 'apply' && action.cause === 'desiredState') continue;
+    if (action !== undefined && isActionAllowed(managed, action))
+      actions.set(declarationId, [...(actions.get(declarationId) ?? []), action]);
   }
-  return dues;
+  return actions;
 }
 
 /** Nothing new is begun before its time; what exists is still repaired. */
-function withheld(finding: Finding, isHeld: boolean): Finding {
-  const { due, ...rest } = finding;
-  const begins = due !== undefined && ['create', 'generate'].includes(due.verb);
-  return isHeld && begins ? rest : finding;
+function suppressCreation(observation: Observation, isCreationBlocked: boolean): Observation {
+  const { action, ...rest } = observation;
+  const isCreation = action !== undefined && ['create', 'generate'].includes(action.verb);
+  return isCreationBlocked && isCreation ? rest : observation;
 }
 
-function endingOf({ namespace }: Scope<unknown>): StepFact {
+function namespaceTerminatingStatus({ namespace }: RenderContext<unknown>): StepStatus {
   const message = `Namespace/${namespace} is being deleted`;
-  const by = { kind: 'Namespace', name: namespace };
-  return { is: 'blocked', healthy: false, reason: 'NamespaceTerminating', message, by };
+  const involvedObject = { kind: 'Namespace', name: namespace };
+  return { health: 'blocked', healthy: false, reason: 'NamespaceTerminating', message, involvedObject };
 }
 
 /** What was done is still so, and does not count as lost while it is taken away. */
-function inEnding(step: StepFact, ending: StepFact | undefined): StepFact {
-  return ending === undefined ? step : { ...ending, is: step.is === 'done' ? 'done' : 'blocked' };
+function withTermination(step: StepStatus, terminationStatus: StepStatus | undefined): StepStatus {
+  return terminationStatus === undefined
+    ? step
+    : { ...terminationStatus, health: step.health === 'done' ? 'done' : 'blocked' };
 }
 
-function unmetNeed(scope: Scope<unknown>, needs: readonly string[]): StepFact | undefined {
-  for (const need of needs) {
-    if (!scope.uses(need)) continue;
-    const found = peerTrouble(scope.peer(need));
-    if (found !== undefined) return found;
+function findUnreadyDependency(scope: RenderContext<unknown>, dependencies: readonly string[]): StepStatus | undefined {
+  for (const dependency of dependencies) {
+    if (!scope.hasDependency(dependency)) continue;
+    const status = dependencyNotReady(scope.dependency(dependency));
+    if (status !== undefined) return status;
   }
   return undefined;
 }
 
-function attemptsOf(seen: readonly Seen[], before: Attempts): Attempts {
-  const next: Record<string, Attempts[string]> = {};
-  for (const { child, finding } of seen) {
-    const { settled, key, failures } = finding;
-    if (settled || key === undefined) continue;
-    const known = before[child.id];
-    if (failures !== undefined) next[child.id] = { key, failures };
-    else if (known?.key === key) next[child.id] = known;
+function updateAttempts(
+  observedResources: readonly ObservedResource[],
+  previous: FailedJobAttempts,
+): FailedJobAttempts {
+  const next: Record<string, FailedJobAttempts[string]> = {};
+  for (const { managed, observation } of observedResources) {
+    const { completed, jobInputs, failures } = observation;
+    if (completed || jobInputs === undefined) continue;
+    const recorded = previous[managed.id];
+    if (failures !== undefined) next[managed.id] = { key: jobInputs, failures };
+    else if (recorded?.key === jobInputs) next[managed.id] = recorded;
   }
   return next;
 }
@@ -264,34 +318,40 @@ function attemptsOf(seen: readonly Seen[], before: Attempts): Attempts {
  * was there all the while has its status, which knows better what was asked for and done: its passwords alone are set
  * again, and nothing where the record says the same.
  */
-function rewritten(kind: Kind, scope: Scope<unknown>): Lesson | undefined {
-  const { cr, namespace, lookup, record, stored } = scope;
-  const writes = membersOf(kind.children, scope).flatMap((child) => {
-    if (child.verb !== 'generate') return [];
-    const name = child.nameIn(scope);
-    const found = lookup.get(child.type, { namespace, name }) as SecretView | undefined;
-    return found?.rewritten === undefined ? [] : [`${child.id} ${found.rewritten}`];
+function patchForRestoredSecrets(kind: KindDefinition, scope: RenderContext<unknown>): CheckpointPatch | undefined {
+  const { cr, namespace, lookup, checkpoint, statusCheckpoint } = scope;
+  const writes = expandInstances(kind.managedResources, scope).flatMap((managed) => {
+    if (managed.verb !== 'generate') return [];
+    const name = managed.name(scope);
+    const secret = lookup.get(managed.type, { namespace, name }) as CachedSecret | undefined;
+    return secret?.externallyModifiedAt === undefined ? [] : [`${managed.id} ${secret.externallyModifiedAt}`];
   });
-  const noted = record.handledRequests['rewritten']?.split(', ') ?? [];
-  if (writes.every((write) => noted.includes(write))) return undefined;
-  const isSame = record.owner === undefined || record.owner === cr.metadata.uid;
+  const handledWrites = checkpoint.handledRequests['rewritten']?.split(', ') ?? [];
+  if (writes.every((write) => handledWrites.includes(write))) return undefined;
+  const isSameOwner = checkpoint.owner === undefined || checkpoint.owner === cr.metadata.uid;
   const rewrites = { rewritten: writes.join(', ') };
-  if (!isSame) {
-    const again = Object.entries(record.jobs).map(([id, key]) => [id, outlive(key)] as const);
-    return { jobs: Object.fromEntries(again), handledRequests: rewrites };
+  if (!isSameOwner) {
+    const invalidated = Object.entries(checkpoint.jobs).map(
+      ([id, inputs]) => [id, invalidateForNewData(inputs)] as const,
+    );
+    return { jobs: Object.fromEntries(invalidated), handledRequests: rewrites };
   }
-  const jobs = Object.entries(record.jobs).filter(([, key]) =>
-    Object.keys(key).some((term) => term.endsWith('password')),
+  const jobs = Object.entries(checkpoint.jobs).filter(([, inputs]) =>
+    Object.keys(inputs).some((inputName) => inputName.endsWith('password')),
   );
-  const known = { jobOutputs: stored?.jobOutputs ?? {}, handledRequests: { ...stored?.handledRequests, ...rewrites } };
-  const isInStatus = ([id, key]: readonly [string, Key]): boolean => keyText(stored?.jobs[id] ?? key) === keyText(key);
+  const fromStatus = {
+    jobOutputs: statusCheckpoint?.jobOutputs ?? {},
+    handledRequests: { ...statusCheckpoint?.handledRequests, ...rewrites },
+  };
+  const isInStatus = ([id, inputs]: readonly [string, JobInputs]): boolean =>
+    serializeJobInputs(statusCheckpoint?.jobs[id] ?? inputs) === serializeJobInputs(inputs);
   return jobs.every(isInStatus)
-    ? known
-    : { ...known, jobs: Object.fromEntries(jobs.map(([id, key]) => [id, overtake(key)])) };
+    ? fromStatus
+    : { ...fromStatus, jobs: Object.fromEntries(jobs.map(([id, inputs]) => [id, invalidateJobRun(inputs)])) };
 }
 
-function takenBack(cr: KubeObject, ledger: Ledger): readonly Note[] {
-  if (ledger.owner === undefined || ledger.owner === cr.metadata.uid) return [];
+function readoptionEvents(cr: KubeObject, checkpoint: Checkpoint): readonly EventSpec[] {
+  if (checkpoint.owner === undefined || checkpoint.owner === cr.metadata.uid) return [];
   const message = 'Re-adopted the retained data of a deleted custom resource with the same name';
   return [{ type: 'Normal', reason: 'DataReadopted', message }];
 }

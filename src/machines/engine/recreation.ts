@@ -1,10 +1,10 @@
 import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
-import type { Child, Due, Finding } from './child.ts';
-import { parsedSpec, type Kind } from './kind.ts';
-import { controllerOf } from './ownership.ts';
-import type { Scope } from './scope.ts';
-import { storedStatus } from './status/stored.ts';
-import type { World } from './world.ts';
+import type { ManagedResource, Action, Observation } from './child.ts';
+import { parseSpec, type KindDefinition } from './kind.ts';
+import { getControllerRef } from './ownership.ts';
+import type { RenderContext } from './scope.ts';
+import { readStoredStatus } from './status/stored.ts';
+import type { ClusterSnapshot } from './world.ts';
 
 /**
  * A resource that is deleted while its control plane still needs it is recreated. The control plane owns the resource's
@@ -13,43 +13,51 @@ import type { World } from './world.ts';
  */
 
 /** Returns true if the parent of this terminating resource will create it again. */
-export function willBeRecreated(kind: Kind, scope: Scope<unknown>, world: World): boolean {
-  const { parent, kinds, namespaceTerminating, definitionTerminating } = world;
+export function willBeRecreated(
+  kind: KindDefinition,
+  scope: RenderContext<unknown>,
+  snapshot: ClusterSnapshot,
+): boolean {
+  const { parent, kinds, namespaceTerminating, crdTerminating } = snapshot;
   if (parent === undefined || parent.metadata.deletionTimestamp !== undefined) return false;
-  if (namespaceTerminating || definitionTerminating) return false;
+  if (namespaceTerminating || crdTerminating) return false;
   const parentKind = kinds.find(({ declaration }) => declaration.kind === parent.kind);
   if (parentKind === undefined) return false;
-  const spec = parsedSpec(parentKind, parent['spec'] ?? {});
+  const spec = parseSpec(parentKind, parent['spec'] ?? {});
   // An invalid spec does not show that the resource is unwanted, so its data must stay.
   if (typeof spec === 'string') return true;
   const parentScope = { ...scope, kind: parent.kind, name: parent.metadata.name, cr: { ...parent, spec } };
-  return parentKind.children.some(
-    (child) =>
-      child.type === kind.type &&
-      child.nameIn(parentScope as Scope<unknown>) === scope.name &&
-      child.isDesired?.(parentScope as Scope<unknown>) === true,
+  return parentKind.managedResources.some(
+    (managed) =>
+      managed.type === kind.type &&
+      managed.name(parentScope as RenderContext<unknown>) === scope.name &&
+      managed.isDesired?.(parentScope as RenderContext<unknown>) === true,
   );
 }
 
 /** Replaces the controller reference of an object with a plain reference to the parent of `cr`. */
-export function transferToParent(cr: KubeObject, type: ResourceType, object: KubeObject): Due {
-  const { apiVersion = '', kind = '', name = '', uid = '' } = controllerOf(cr) ?? {};
+export function transferOwnershipToParent(cr: KubeObject, type: ResourceType, object: KubeObject): Action {
+  const { apiVersion = '', kind = '', name = '', uid = '' } = getControllerRef(cr) ?? {};
   const others = ownersExcept(object, [cr.metadata.uid, uid]);
   const why = `ownership transferred to ${kind}/${name} while ${cr.kind}/${cr.metadata.name} is recreated`;
   return setOwners(type, object, [...others, { apiVersion, kind, name, uid }], why);
 }
 
 /** Adds to a finding the action that removes the parent's reference, once the recreated resource controls the object. */
-export function completeTransfer(scope: Scope<unknown>, child: Child<unknown>, finding: Finding): Finding {
-  const parent = controllerOf(scope.cr);
-  if (parent === undefined || finding.due !== undefined || child.holds === 'data') return finding;
-  const object = scope.lookup.get(child.type, { namespace: scope.namespace, name: child.nameIn(scope) });
-  if (object === undefined || controllerOf(object)?.uid !== scope.cr.metadata.uid) return finding;
+export function completeOwnershipTransfer(
+  scope: RenderContext<unknown>,
+  managed: ManagedResource<unknown>,
+  observation: Observation,
+): Observation {
+  const parent = getControllerRef(scope.cr);
+  if (parent === undefined || observation.action !== undefined || managed.holds === 'data') return observation;
+  const object = scope.lookup.get(managed.type, { namespace: scope.namespace, name: managed.name(scope) });
+  if (object === undefined || getControllerRef(object)?.uid !== scope.cr.metadata.uid) return observation;
   const owners = ownersExcept(object, [parent.uid]);
-  if (owners.length === object.metadata.ownerReferences?.length) return finding;
+  if (owners.length === object.metadata.ownerReferences?.length) return observation;
   return {
-    ...finding,
-    due: setOwners(child.type, object, owners, `ownership returned to the recreated ${scope.kind}/${scope.name}`),
+    ...observation,
+    action: setOwners(managed.type, object, owners, `ownership returned to the recreated ${scope.kind}/${scope.name}`),
   };
 }
 
@@ -57,21 +65,27 @@ export function completeTransfer(scope: Scope<unknown>, child: Child<unknown>, f
  * Returns a world that records whether a child of a control plane has read a resource that is absent or has no status yet.
  * That resource is being recreated. The desired state is incomplete meanwhile, and applying it would restart Pods twice.
  */
-export function trackPeers(cr: KubeObject, world: World): { world: World; hasMissingPeer: () => boolean } {
-  let hasMissingPeer = false;
-  const peer: World['peer'] = (kind, name) => {
-    const found = world.peer(kind, name);
-    hasMissingPeer ||= found === undefined || storedStatus(found) === undefined;
+export function trackMissingDependencies(
+  cr: KubeObject,
+  snapshot: ClusterSnapshot,
+): { snapshot: ClusterSnapshot; hasMissingDependency: () => boolean } {
+  let hasMissingDependency = false;
+  const getCustomResource: ClusterSnapshot['getCustomResource'] = (kind, name) => {
+    const found = snapshot.getCustomResource(kind, name);
+    hasMissingDependency ||= found === undefined || readStoredStatus(found) === undefined;
     return found;
   };
-  return { world: controllerOf(cr) === undefined ? world : { ...world, peer }, hasMissingPeer: () => hasMissingPeer };
+  return {
+    snapshot: getControllerRef(cr) === undefined ? snapshot : { ...snapshot, getCustomResource },
+    hasMissingDependency: () => hasMissingDependency,
+  };
 }
 
 function ownersExcept({ metadata }: KubeObject, uids: readonly (string | undefined)[]) {
   return (metadata.ownerReferences ?? []).filter(({ uid }) => !uids.includes(uid));
 }
 
-function setOwners(type: ResourceType, object: KubeObject, ownerReferences: readonly object[], why: string): Due {
+function setOwners(type: ResourceType, object: KubeObject, ownerReferences: readonly object[], why: string): Action {
   const { uid, resourceVersion } = object.metadata;
   return {
     verb: 'patch',

@@ -1,10 +1,10 @@
 import type { KubeObject } from '../../kube/object.ts';
 
-export const GROUP = 'openstack.k8s.io';
-export const VERSION = 'v1alpha1';
+export const API_GROUP = 'openstack.k8s.io';
+export const API_VERSION = 'v1alpha1';
 
 /** A custom resource whose spec was parsed, so every default is in place. */
-export interface Resource<Spec> extends KubeObject {
+export interface CustomResource<Spec> extends KubeObject {
   spec: Spec;
   status?: Record<string, unknown>;
 }

@@ -1,23 +1,27 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { Annotation } from './annotations.ts';
-import type { Child, Finding } from './child.ts';
-import type { Told } from './kind.ts';
-import type { StepFact } from './machine/facts.ts';
-import { peerTrouble } from './status/peers.ts';
-import type { World } from './world.ts';
+import type { ManagedResource, Observation } from './child.ts';
+import type { ConditionInput } from './kind.ts';
+import type { StepStatus } from './machine/facts.ts';
+import { dependencyNotReady } from './status/peers.ts';
+import type { ClusterSnapshot } from './world.ts';
 
 /** The condition type that reports a requested rotation that has not started. */
 export const ROTATION_PENDING = 'RotationPending';
 
 /** A `rotate` annotation that ends with this suffix does not wait. The rotation may be what repairs the resource. */
-export const FORCE_SUFFIX = ':force';
+export const FORCE_ROTATION_SUFFIX = ':force';
 
 /** A change of a dependent resource does not trigger a reconcile. */
-const POLL_MS = 10_000;
+const DEPENDENT_POLL_MS = 10_000;
 
 /** Returns true if the finding's action replaces a credential that cannot coexist with its successor, and is not forced. */
-export function isGatedRotation({ rotationRestarts }: Child<unknown>, { due }: Finding): boolean {
-  return rotationRestarts !== undefined && due?.verb === 'rotate' && due.nonce?.endsWith(FORCE_SUFFIX) === false;
+export function isGatedRotation({ rotationRestarts }: ManagedResource<unknown>, { action }: Observation): boolean {
+  return (
+    rotationRestarts !== undefined &&
+    action?.verb === 'rotate' &&
+    action.nonce?.endsWith(FORCE_ROTATION_SUFFIX) === false
+  );
 }
 
 /**
@@ -26,28 +30,28 @@ export function isGatedRotation({ rotationRestarts }: Child<unknown>, { due }: F
  * The old credential stops working at once, so every Pod that uses it must be replaceable (ADR 32). `steps` are the
  * resource's steps without the rotation.
  */
-export function pendingRotation(
+export function rotationPendingCondition(
   cr: KubeObject,
-  child: Child<unknown>,
-  steps: readonly StepFact[],
-  world: World,
-): Told | undefined {
-  const dependents = child.rotationRestarts === 'dependents' ? world.dependents() : [];
+  managed: ManagedResource<unknown>,
+  steps: readonly StepStatus[],
+  snapshot: ClusterSnapshot,
+): ConditionInput | undefined {
+  const dependents = managed.rotationRestarts === 'dependents' ? snapshot.dependents() : [];
   const paused = [cr, ...dependents].find(({ metadata }) => metadata.annotations?.[Annotation.paused] === 'true');
   const target = cr.metadata.annotations?.[Annotation.rotate]?.split('=')[0];
-  const condition = (reason: string, cause: string, action: string): Told => ({
+  const condition = (reason: string, cause: string, trigger: string): ConditionInput => ({
     type: ROTATION_PENDING,
     status: 'True',
     reason,
-    message: `The rotation of ${target} starts when ${action}, because all Pods must receive the new value: ${cause}`,
-    ...(dependents.length === 0 ? {} : { wakeAt: world.now + POLL_MS }),
+    message: `The rotation of ${target} starts when ${trigger}, because all Pods must receive the new value: ${cause}`,
+    ...(dependents.length === 0 ? {} : { requeueAt: snapshot.now + DEPENDENT_POLL_MS }),
   });
   if (paused !== undefined)
     return condition('Paused', `${paused.kind}/${paused.metadata.name} is paused`, 'reconciliation resumes');
   const blocker =
-    steps.find((step) => step.is !== 'done' || !step.healthy) ??
+    steps.find((step) => step.health !== 'done' || !step.healthy) ??
     dependents
-      .map((object) => peerTrouble({ kind: object.kind, name: object.metadata.name, object }))
-      .find((trouble) => trouble !== undefined);
+      .map((object) => dependencyNotReady({ kind: object.kind, name: object.metadata.name, object }))
+      .find((status) => status !== undefined);
   return blocker && condition('RolloutBlocked', blocker.message, 'the affected resources are Ready');
 }

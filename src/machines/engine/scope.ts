@@ -1,13 +1,13 @@
 import type { KubeObject, ObjectRef, ResourceType } from '../../kube/object.ts';
 import type { Annotation } from './annotations.ts';
-import type { Certificates } from './certificates.ts';
-import type { Digest } from './digest.ts';
-import { isSameTerm, type Ledger } from './ledger.ts';
-import type { ReachedBy } from './reached.ts';
-import type { Resource } from './resource.ts';
+import type { SecretCertificates } from './certificates.ts';
+import type { KeyedDigestFn } from './digest.ts';
+import { isSameInputValue, type Checkpoint } from './ledger.ts';
+import type { ResolvedIngressRules } from './reached.ts';
+import type { CustomResource } from './resource.ts';
 
 /** What the person who installed the operator decided for every cloud. */
-export interface Settings {
+export interface OperatorConfig {
   /** `quay.io/openstack.kolla`: where images come from when a CR names none. */
   readonly imagePrefix: string;
   /** What may run besides that: beginnings of images, each with its registry. */
@@ -23,37 +23,37 @@ export interface Settings {
 }
 
 /** Whether an annotation `rotate` has more than one request in it: one is done at a time. */
-export function isSeveral(asked: string): boolean {
-  return asked.includes(',');
+export function hasMultipleRotationTargets(request: string): boolean {
+  return request.includes(',');
 }
 
 /** A Secret as the cache keeps it: a keyed digest for each key, never the data. */
-export interface SecretView extends KubeObject {
+export interface CachedSecret extends KubeObject {
   digests: Readonly<Record<string, string>>;
   /** When somebody else than the operator has last written what is in it. */
-  rewritten?: string;
+  externallyModifiedAt?: string;
   /** Set if the checkpoint annotation comes from a restore, so it can be older than the status. */
   hasRestoredCheckpoint?: true;
   /** Where a person has written it: keys whose value is no line of text, or, called by a number, no Fernet key. */
-  unfit?: readonly string[];
-  certificates?: Certificates;
+  invalidKeys?: readonly string[];
+  certificates?: SecretCertificates;
   /** For each key of an operator-managed Secret that holds certificates: their `certificateID` values. */
   certificateIDs?: Readonly<Record<string, readonly string[]>>;
 }
 
 /** The keys that Secrets of users are read by: the cache has them, however many others there are. */
-export const givenKeys = ['password', 'transport_url'] as const;
+export const userSecretKeys = ['password', 'transport_url'] as const;
 
 /** What the cache has of an object of ours into which somebody has written more than is read of any. */
-export interface UnreadView extends KubeObject {
+export interface OversizedObject extends KubeObject {
   readonly unreadBytes: number;
 }
 
 /** Child → how often the run for this key has failed. */
-export type Attempts = Readonly<Record<string, { readonly key: string; readonly failures: number }>>;
+export type FailedJobAttempts = Readonly<Record<string, { readonly key: string; readonly failures: number }>>;
 
 /** Another custom resource that this one uses. */
-export interface Peer {
+export interface ResolvedDependency {
   readonly kind: string;
   readonly name: string;
   /** Undefined while it does not exist. */
@@ -61,18 +61,18 @@ export interface Peer {
 }
 
 /** How the pure part reads the cluster: the cache, at one instant. */
-export interface Lookup {
+export interface CacheReader {
   get(type: ResourceType, ref: ObjectRef): KubeObject | undefined;
   /** Of a foreign object that `get` does not know: nobody can tell whether it is there, for it may not be read, or was not yet. */
-  isUnread(type: ResourceType, ref: ObjectRef): boolean;
+  isExistenceUnknown(type: ResourceType, ref: ObjectRef): boolean;
   /** Whether the cluster knows this type, of those that it may go without. */
   isServed(type: ResourceType): boolean;
   /** Why the cluster lets no Pod of this workload or Job in, or what the probe of this Pod says; where it was asked for and told. */
-  refusal(uid: string): string | undefined;
+  diagnosis(uid: string): string | undefined;
   /** Objects of this type that carry the labels of this resource, whoever made them. */
-  labelled(type: ResourceType): readonly KubeObject[];
+  listLabeled(type: ResourceType): readonly KubeObject[];
   /** Returns the names of the nodes that have a Pod of a component of another resource in the namespace. */
-  nodesRunning(resource: Pick<Peer, 'kind' | 'name'>, component: string): readonly string[];
+  nodesRunning(resource: Pick<ResolvedDependency, 'kind' | 'name'>, component: string): readonly string[];
   /** Pods of the resources that depend on this one. Their changes trigger no reconcile, and their messages are not redacted. */
   podsOfDependents(): readonly KubeObject[];
   /** Pods that carry all these labels. */
@@ -82,45 +82,49 @@ export interface Lookup {
 }
 
 /** Everything a child may know when it says what it wants and what it sees. The same scope always gives the same answer. */
-export interface Scope<Spec> {
+export interface RenderContext<Spec> {
   readonly kind: string;
-  readonly cr: Resource<Spec>;
+  readonly cr: CustomResource<Spec>;
   readonly name: string;
   readonly namespace: string;
-  readonly settings: Settings;
+  readonly settings: OperatorConfig;
   /** Milliseconds since the epoch. */
   readonly now: number;
-  readonly lookup: Lookup;
+  readonly lookup: CacheReader;
   /** What is known to have happened; survives the loss of the status. */
-  readonly record: Ledger;
+  readonly checkpoint: Checkpoint;
   /** What the status alone says of it: of all records the one that only an operator can write. Undefined where there is none. */
-  readonly stored: Ledger | undefined;
+  readonly statusCheckpoint: Checkpoint | undefined;
   /** With which images a resource, this one or another, is known to have been complete. */
-  readonly ran: (cr: KubeObject) => readonly string[];
+  readonly deployedImages: (cr: KubeObject) => readonly string[];
   /** Failed runs so far, by child. */
-  readonly attempts: Attempts;
+  readonly attempts: FailedJobAttempts;
   /** The value of one of our annotations on the CR, unless it was acted on already. */
-  readonly asked: (annotation: keyof typeof Annotation) => string | undefined;
-  readonly reached: ReachedBy;
+  readonly pendingRequest: (annotation: keyof typeof Annotation) => string | undefined;
+  readonly ingressRules: ResolvedIngressRules;
   /** Whether this resource uses such a one. */
-  readonly uses: (use: string) => boolean;
+  readonly hasDependency: (name: string) => boolean;
   /** Throws where it goes without. */
-  readonly peer: (use: string) => Peer;
+  readonly dependency: (name: string) => ResolvedDependency;
   /** Another custom resource of the namespace, also one that it does not use. */
-  readonly resource: (kind: string, name: string) => KubeObject | undefined;
+  readonly getCustomResource: (kind: string, name: string) => KubeObject | undefined;
   readonly namespaceTerminating: boolean;
   /** For contents: another in each namespace. */
-  readonly digest: Digest;
+  readonly digest: KeyedDigestFn;
   /** For text that says itself of which namespace it is, such as proofs: the same in all. */
-  readonly prove: Digest;
+  readonly sign: KeyedDigestFn;
 }
 
 /** Whether this digest on record is of what that key of the Secret holds. */
-export function hasDigest({ digests = {} }: Partial<SecretView>, key: string, on: string): boolean {
-  return isSameTerm(on, digests[key]);
+export function matchesSecretDigest(
+  { digests = {} }: Partial<CachedSecret>,
+  key: string,
+  recordedDigest: string,
+): boolean {
+  return isSameInputValue(recordedDigest, digests[key]);
 }
 
 /** `<cr>-<suffix>`, or the CR's own name where the suffix is empty. */
-export function childName(scope: { readonly name: string }, suffix: string): string {
+export function managedResourceName(scope: { readonly name: string }, suffix: string): string {
   return suffix === '' ? scope.name : `${scope.name}-${suffix}`;
 }

@@ -1,6 +1,6 @@
-import type { Settings } from './scope.ts';
+import type { OperatorConfig } from './scope.ts';
 
-export const defaultSettings: Settings = {
+export const defaultOperatorConfig: OperatorConfig = {
   imagePrefix: 'quay.io/openstack.kolla',
   allowedImages: [],
   distro: 'ubuntu-noble',

@@ -1,30 +1,33 @@
 import { describe } from 'vitest';
 import { z } from 'zod';
 import { messageThrownBy, snapshotMessages } from '../../../test/support/messages.ts';
-import { live, marksOf, now, scopeWith } from '../../../test/support/scope.ts';
-import { api, scope, stored } from '../../../test/support/some-workload.ts';
+import { buildLiveObject, ownershipAnnotationsFor, now, createRenderContext } from '../../../test/support/scope.ts';
+import { deploymentFixture, workloadRenderContext, buildLiveWorkload } from '../../../test/support/some-workload.ts';
 import { Builtin } from '../../kube/object.ts';
 import { keystone } from '../keystone.ts';
 import { mariadb } from '../mariadb.ts';
-import { job } from '../parts/pods/job.ts';
+import { jobResource } from '../parts/pods/job.ts';
 import { Annotation } from './annotations.ts';
-import { misread } from './asked.ts';
-import type { Child } from './child.ts';
-import { crdFor } from './documents/crd.ts';
-import { lookAt, toleratedIn } from './images.ts';
-import { defineKind, type Kind } from './kind.ts';
-import { emptyLedger } from './ledger.ts';
-import { Locks } from './locks.ts';
-import { fact, type Facts } from './machine/facts.ts';
-import { evaluate } from './machine/terms.ts';
-import type { View } from './observe.ts';
-import { conflictWith, objectFor } from './ownership.ts';
-import { passages, statusFor } from './status/status.ts';
-import { fill, iniValue, type SecretRef } from './text.ts';
+import { invalidAnnotationEvents } from './asked.ts';
+import type { ManagedResource } from './child.ts';
+import { buildCrd } from './documents/crd.ts';
+import { observeWithImagePolicy, describeToleratedImage } from './images.ts';
+import { defineKind, type KindDefinition } from './kind.ts';
+import { emptyCheckpoint } from './ledger.ts';
+import { JobLocks } from './locks.ts';
+import { createStepStatus, type MachineInput } from './machine/facts.ts';
+import { evaluateGuardClause } from './machine/terms.ts';
+import type { ObservedState } from './observe.ts';
+import { findOwnershipConflict, buildManagedObject } from './ownership.ts';
+import { buildTransitionRecords, buildStatus } from './status/status.ts';
+import { renderTemplate, escapeIniValue, type SecretValueRef } from './text.ts';
 
 describe('invalid annotation', () => {
-  const warning = (kind: Kind, name: keyof typeof Annotation, value: string) =>
-    misread(kind, live(kind.type, 'a', { metadata: { annotations: { [Annotation[name]]: value } } }))[0]?.message;
+  const warning = (kind: KindDefinition, name: keyof typeof Annotation, value: string) =>
+    invalidAnnotationEvents(
+      kind,
+      buildLiveObject(kind.type, 'a', { metadata: { annotations: { [Annotation[name]]: value } } }),
+    )[0]?.message;
 
   snapshotMessages({
     paused: () => warning(keystone, 'paused', 'yes'),
@@ -36,8 +39,8 @@ describe('invalid annotation', () => {
 
 describe('unsupported CRD schema', () => {
   const error = (field: z.ZodType) => {
-    const declaration = { kind: 'Test', plural: 'tests', about: 'For tests.', spec: z.strictObject({ field }) };
-    return messageThrownBy(() => crdFor(defineKind(declaration, { version: 1, steps: {} })));
+    const declaration = { kind: 'Test', plural: 'tests', description: 'For tests.', spec: z.strictObject({ field }) };
+    return messageThrownBy(() => buildCrd(defineKind(declaration, { version: 1, steps: {} })));
   };
 
   snapshotMessages({
@@ -48,85 +51,101 @@ describe('unsupported CRD schema', () => {
 });
 
 describe('image that is not allowed', () => {
-  const child = api as Child<unknown>;
+  const managed = deploymentFixture as ManagedResource<unknown>;
   const spec = { image: 'registry.example/api:1' };
-  const running = { spec, objects: [stored(api, spec)] };
-  const ranBefore = { ...running, stored: { completed: { api: spec.image } } };
-  const tolerated = (workload: Child<unknown>) => toleratedIn({ ...keystone, children: [workload] }, scope(ranBefore));
+  const running = { spec, objects: [buildLiveWorkload(deploymentFixture, spec)] };
+  const previouslyDeployed = { ...running, stored: { completed: { api: spec.image } } };
+  const tolerated = (workload: ManagedResource<unknown>) =>
+    describeToleratedImage({ ...keystone, managedResources: [workload] }, workloadRenderContext(previouslyDeployed));
 
   snapshotMessages({
-    'new workload': () => lookAt(keystone, scope({ spec }), child).message,
-    'existing workload': () => lookAt(keystone, scope({ spec, objects: [stored(api)] }), child).message,
-    'workload that already runs it': () => tolerated(child),
-    'privileged workload that already runs it': () => tolerated({ ...child, isPrivileged: true }),
+    'new workload': () => observeWithImagePolicy(keystone, workloadRenderContext({ spec }), managed).message,
+    'existing workload': () =>
+      observeWithImagePolicy(
+        keystone,
+        workloadRenderContext({ spec, objects: [buildLiveWorkload(deploymentFixture)] }),
+        managed,
+      ).message,
+    'workload that already runs it': () => tolerated(managed),
+    'privileged workload that already runs it': () => tolerated({ ...managed, isPrivileged: true }),
   });
 });
 
 describe('ownership conflict', () => {
-  const child = { id: 'pw', type: Builtin.Secret, holds: 'data', nameIn: () => 'a-pw' } as const;
+  const managed = { id: 'pw', type: Builtin.Secret, holds: 'data', name: () => 'a-pw' } as const;
   const conflict = (fields: Record<string, unknown>) =>
-    conflictWith(scopeWith(), child, live(Builtin.Secret, 'a-pw', fields), objectFor(scopeWith(), child, 'pw'))
-      ?.message;
+    findOwnershipConflict(
+      createRenderContext(),
+      managed,
+      buildLiveObject(Builtin.Secret, 'a-pw', fields),
+      buildManagedObject(createRenderContext(), managed, 'pw'),
+    )?.message;
   const ownerReferences = [{ apiVersion: 'x', kind: 'Helm', name: 'h', uid: 'other', controller: true }];
 
   snapshotMessages({
     'unowned object': () => conflict({}),
     'object of another controller': () => conflict({ metadata: { ownerReferences } }),
     'oversized object': () =>
-      conflict({ metadata: { annotations: marksOf(Builtin.Secret, 'a-pw') }, unreadBytes: 900_000 }),
+      conflict({ metadata: { annotations: ownershipAnnotationsFor(Builtin.Secret, 'a-pw') }, unreadBytes: 900_000 }),
   });
 });
 
 describe('progress', () => {
-  const todo = fact('todo');
-  const facts = (lifecycle: Facts['lifecycle']): Facts => ({
+  const todo = createStepStatus('todo');
+  const machineInput = (lifecycle: MachineInput['lifecycle']): MachineInput => ({
     lifecycle,
-    steps: Object.fromEntries(keystone.stepNames.map((name) => [name, fact('todo', '<step message>')])),
+    steps: Object.fromEntries(keystone.stepNames.map((name) => [name, createStepStatus('todo', '<step message>')])),
     deletion: { Unreferenced: todo, Stopped: todo, CleanedUp: todo, Removed: todo },
   });
-  const view = (lifecycle: Facts['lifecycle']): View => ({
-    facts: facts(lifecycle),
-    dues: new Map(),
-    ledger: emptyLedger,
+  const observedState = (lifecycle: MachineInput['lifecycle']): ObservedState => ({
+    machineInput: machineInput(lifecycle),
+    actions: new Map(),
+    checkpoint: emptyCheckpoint,
     attempts: {},
-    notes: [],
-    wakeAt: undefined,
-    foreign: [],
-    unexplained: [],
+    events: [],
+    requeueAt: undefined,
+    watches: [],
+    pendingDiagnoses: [],
     kindStatus: {},
-    serving: { is: true, reason: 'Serving', message: '' },
+    availability: { available: true, reason: 'Serving', message: '' },
   });
-  const decision = { state: 'Pending', crossed: [], effects: [], why: [] };
-  const condition = (lifecycle: Facts['lifecycle'], wanted: string) => {
-    const { conditions } = statusFor(keystone, scopeWith().cr, view(lifecycle), decision, now, []);
-    return conditions.find(({ type }) => type === wanted)?.message;
+  const decision = { state: 'Pending', transitions: [], effects: [], candidates: [] };
+  const condition = (lifecycle: MachineInput['lifecycle'], conditionType: string) => {
+    const { conditions } = buildStatus(keystone, createRenderContext().cr, observedState(lifecycle), decision, now, []);
+    return conditions.find(({ type }) => type === conditionType)?.message;
   };
-  const transition = (...terms: Parameters<typeof evaluate>[0][]) =>
-    passages({ ...decision, crossed: [{ from: 'A', to: 'B', terms }] }, view('live'), now)[0]?.why;
+  const transition = (...clauses: Parameters<typeof evaluateGuardClause>[0][]) =>
+    buildTransitionRecords(
+      { ...decision, transitions: [{ from: 'A', to: 'B', clauses }] },
+      observedState('live'),
+      now,
+    )[0]?.why;
   const program = () => ({ name: 'job', image: 'job:1', user: 1, command: ['run'], mounts: [] });
-  const jobs = ['create', 'sync'].map((id) => job<unknown>({ id, alone: 'database', key: () => ({}), program }));
+  const jobs = ['create', 'sync'].map((id) =>
+    jobResource<unknown>({ id, mutex: 'database', inputs: () => ({}), container: program }),
+  );
 
   snapshotMessages({
     'step that waits for an earlier step': () => condition('live', 'Deployed'),
     'Ready condition while paused': () => condition('paused', 'Ready'),
     'Paused condition': () => condition('paused', 'Paused'),
-    'lifecycle guard': () => evaluate({ name: 'not', is: 'deleting' }, facts('paused')).because,
+    'lifecycle guard': () => evaluateGuardClause({ name: 'not', is: 'deleting' }, machineInput('paused')).because,
     'lifecycle transition': () => transition({ name: 'lifecycle', is: 'live' }),
     'unguarded transition': () => transition(),
     'Job that waits for a lock': () => {
-      const locks = new Locks(jobs, scopeWith());
-      return jobs.map((child) => locks.guard(child, child.look(scopeWith())))[1]?.message;
+      const locks = new JobLocks(jobs, createRenderContext());
+      return jobs.map((managed) => locks.guard(managed, managed.observe(createRenderContext())))[1]?.message;
     },
   });
 });
 
 describe('value that a configuration file cannot hold', () => {
-  const error = (as: SecretRef['as'], value: string) =>
-    messageThrownBy(() => fill([{ secret: 'mine', key: 'password', as }], () => value));
+  const error = (as: SecretValueRef['encoding'], value: string) =>
+    messageThrownBy(() => renderTemplate([{ secret: 'mine', key: 'password', encoding: as }], () => value));
 
   snapshotMessages({
     'line break in a Secret': () => error('ini', 'a\nb'),
-    'line break in an option': () => messageThrownBy(() => iniValue('a\nb')),
+    'line break in an option': () => messageThrownBy(() => escapeIniValue('a\nb')),
     'non-ASCII password': () => error('sql', 'pässwort'),
     'empty password': () => error('sql', ''),
     'long password': () => error('option', 'x'.repeat(1025)),

@@ -1,18 +1,27 @@
-import type { Finding } from '../engine/child.ts';
+import type { Observation } from '../engine/child.ts';
 
-type Answers = Readonly<Record<string, string>>;
+type JobOutputs = Readonly<Record<string, string>>;
 
 /** Returns `found` with additional entries for the checkpoint. */
-export function withAnswers(found: Finding, jobOutputs: Answers): Finding {
-  return { ...found, learned: { ...found.learned, jobOutputs: { ...found.learned?.jobOutputs, ...jobOutputs } } };
+export function withCheckpointOutputs(observation: Observation, jobOutputs: JobOutputs): Observation {
+  return {
+    ...observation,
+    checkpointPatch: {
+      ...observation.checkpointPatch,
+      jobOutputs: { ...observation.checkpointPatch?.jobOutputs, ...jobOutputs },
+    },
+  };
 }
 
 /** Returns `found` with checkpoint entries that are saved before its object is created or applied. */
-export function withAnswersAhead(found: Finding, jobOutputs: Answers): Finding {
-  const { due } = found;
-  if (due?.verb !== 'create' && due?.verb !== 'apply') return found;
+export function withWriteAheadOutputs(observation: Observation, jobOutputs: JobOutputs): Observation {
+  const { action } = observation;
+  if (action?.verb !== 'create' && action?.verb !== 'apply') return observation;
   return {
-    ...found,
-    due: { ...due, noted: { ...due.noted, jobOutputs: { ...due.noted?.jobOutputs, ...jobOutputs } } },
+    ...observation,
+    action: {
+      ...action,
+      writeAhead: { ...action.writeAhead, jobOutputs: { ...action.writeAhead?.jobOutputs, ...jobOutputs } },
+    },
   };
 }

@@ -1,14 +1,14 @@
 import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
-import type { Due } from '../engine/child.ts';
+import type { Action } from '../engine/child.ts';
 
-type Deletion = Extract<Due, { verb: 'delete' }>;
+type DeleteAction = Extract<Action, { verb: 'delete' }>;
 
 /** The deletion of this very object: not of one that has its name later. */
-export function deletionOf(
+export function buildDeleteAction(
   type: ResourceType,
   live: KubeObject,
-  propagation: Deletion['propagation'],
+  propagation: DeleteAction['propagation'],
   why: string,
-): Deletion {
+): DeleteAction {
   return { verb: 'delete', type, ref: refOf(live), uid: live.metadata.uid ?? '', propagation, why };
 }

@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { Annotation } from '../engine/annotations.ts';
-import type { Scope } from '../engine/scope.ts';
+import type { RenderContext } from '../engine/scope.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -35,21 +35,24 @@ interface Backoff {
  * own counter, regardless of the values. The object's annotation stores the counters as `<key> <times> <RFC 3339 time>`,
  * separated by commas.
  */
-export function repairBackoff(
-  { now }: Pick<Scope<unknown>, 'now'>,
+export function driftRepairBackoff(
+  { now }: Pick<RenderContext<unknown>, 'now'>,
   live: KubeObject,
   fields: readonly string[],
 ): Backoff {
   const counters = activeCounters(live.metadata.annotations?.[Annotation.restored] ?? '', now);
   const ownKey = hash(JSON.stringify(fields.toSorted()));
-  const key = counters.length < MAX_COUNTERS || counters.some((one) => one.key === ownKey) ? ownKey : SHARED_KEY;
-  const counter = counters.find((one) => one.key === key);
+  const key = counters.length < MAX_COUNTERS || counters.some((entry) => entry.key === ownKey) ? ownKey : SHARED_KEY;
+  const counter = counters.find((entry) => entry.key === key);
   const times = counter?.times ?? 0;
-  const updated = [...counters.filter((one) => one !== counter), { key, times: Math.min(times + 1, 99), last: now }];
+  const updated = [
+    ...counters.filter((entry) => entry !== counter),
+    { key, times: Math.min(times + 1, 99), last: now },
+  ];
   return {
     times,
     next: counter === undefined ? now : endOfBackoff(counter),
-    annotation: updated.map((one) => `${one.key} ${one.times} ${new Date(one.last).toISOString()}`).join(','),
+    annotation: updated.map((entry) => `${entry.key} ${entry.times} ${new Date(entry.last).toISOString()}`).join(','),
   };
 }
 

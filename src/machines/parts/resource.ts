@@ -1,57 +1,63 @@
 import { z } from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
-import type { Child } from '../engine/child.ts';
-import { parsedSpec, type Kind } from '../engine/kind.ts';
-import { objectFor } from '../engine/ownership.ts';
-import { childName, type Scope } from '../engine/scope.ts';
-import { availabilityOf, peerTrouble } from '../engine/status/peers.ts';
-import { storedStatus } from '../engine/status/stored.ts';
-import { applied, type Judgement } from './applied.ts';
-import { releaseSaid } from './data/releases.ts';
-import { optional } from './optional.ts';
+import type { ManagedResource } from '../engine/child.ts';
+import { parseSpec, type KindDefinition } from '../engine/kind.ts';
+import { buildManagedObject } from '../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../engine/scope.ts';
+import { dependencyUnavailable, dependencyNotReady } from '../engine/status/peers.ts';
+import { readStoredStatus } from '../engine/status/stored.ts';
+import { serverSideAppliedResource, type HealthResult } from './applied.ts';
+import { specRelease } from './data/releases.ts';
+import { optionalResource } from './optional.ts';
 
 /** One resource that another is made of. */
-export interface ResourcePart<Spec> {
+export interface ControlPlaneComponent<Spec> {
   /** The suffix of its name. */
   readonly id: string;
-  readonly kind: Kind;
+  readonly kind: KindDefinition;
   /** Its spec; undefined where there is to be none, and one that is there goes. */
-  readonly spec: (scope: Scope<Spec>) => object | undefined;
+  readonly spec: (scope: RenderContext<Spec>) => object | undefined;
   /** Why it is not as it is to be in the end, and is left so for now. */
-  readonly held?: (scope: Scope<Spec>) => string | undefined;
+  readonly holdReason?: (scope: RenderContext<Spec>) => string | undefined;
 }
 
 /**
  * A resource of another kind. It counts as done once it was Ready at its own generation: that it is no more for a
  * while undoes nothing that was built on it.
  */
-export function resource<Spec>(part: ResourcePart<Spec>): Child<Spec> {
-  const child = applied<Spec>({
-    id: part.id,
-    type: part.kind.type,
-    want: (scope, self) => ({ object: { ...objectFor(scope, self, part.id), spec: part.spec(scope) ?? {} } }),
-    complete: (wanted, live) => completed(part.kind, wanted as Scaled, live as Scaled | undefined),
-    judge: (scope, live) => judge(scope, part, live),
+export function componentResource<Spec>(component: ControlPlaneComponent<Spec>): ManagedResource<Spec> {
+  const managed = serverSideAppliedResource<Spec>({
+    id: component.id,
+    type: component.kind.type,
+    desired: (scope, self) => ({
+      object: { ...buildManagedObject(scope, self, component.id), spec: component.spec(scope) ?? {} },
+    }),
+    withDefaults: (desired, live) =>
+      withSpecDefaults(component.kind, desired as ScalableSpec, live as ScalableSpec | undefined),
+    assessHealth: (scope, live) => assessComponentHealth(scope, component, live),
   });
-  const wanted = optional(child, (scope) => {
-    if (part.spec(scope) !== undefined) return undefined;
-    return { reason: 'NotNeeded', message: `The spec does not enable ${part.kind.declaration.kind}` };
+  const conditional = optionalResource(managed, (scope) => {
+    if (component.spec(scope) !== undefined) return undefined;
+    return { reason: 'NotNeeded', message: `The spec does not enable ${component.kind.declaration.kind}` };
   });
   return {
-    ...wanted,
-    isDesired: (scope) => part.spec(scope) !== undefined,
-    policyIn: (scope) => (part.spec(scope) as { deletionPolicy?: string } | undefined)?.deletionPolicy,
+    ...conditional,
+    isDesired: (scope) => component.spec(scope) !== undefined,
+    deletionPolicy: (scope) => (component.spec(scope) as { deletionPolicy?: string } | undefined)?.deletionPolicy,
     // One that is asked for again is another one.
-    look: (scope) => {
-      const observed = wanted.look(scope);
-      const key = releaseKey(part.id);
-      if (part.spec(scope) === undefined)
-        return { ...observed, learned: { completed: { [part.id]: undefined }, jobOutputs: { [key]: undefined } } };
-      const jobOutputs = { [key]: currentRelease(scope, part) };
-      const found = { ...observed, learned: { ...observed.learned, jobOutputs } };
-      const held = found.is === 'ready' ? part.held?.(scope) : undefined;
-      if (held === undefined) return found;
-      return { ...found, is: 'progressing', reason: 'Waiting', message: held, rolling: true };
+    observe: (scope) => {
+      const observed = conditional.observe(scope);
+      const key = releaseKey(component.id);
+      if (component.spec(scope) === undefined)
+        return {
+          ...observed,
+          checkpointPatch: { completed: { [component.id]: undefined }, jobOutputs: { [key]: undefined } },
+        };
+      const jobOutputs = { [key]: currentComponentRelease(scope, component) };
+      const observation = { ...observed, checkpointPatch: { ...observed.checkpointPatch, jobOutputs } };
+      const holdReason = observation.health === 'ready' ? component.holdReason?.(scope) : undefined;
+      if (holdReason === undefined) return observation;
+      return { ...observation, health: 'progressing', reason: 'Waiting', message: holdReason, rollingOut: true };
     },
   };
 }
@@ -59,57 +65,72 @@ export function resource<Spec>(part: ResourcePart<Spec>): Child<Spec> {
 const releaseKey = (id: string): string => `${id}-release`;
 
 /** Returns the release in the spec of a child resource. While the child is being recreated, returns its last known release. */
-export function currentRelease<Spec>(
-  scope: Scope<Spec>,
-  { id, kind }: Pick<ResourcePart<Spec>, 'id' | 'kind'>,
+export function currentComponentRelease<Spec>(
+  scope: RenderContext<Spec>,
+  { id, kind }: Pick<ControlPlaneComponent<Spec>, 'id' | 'kind'>,
 ): string | undefined {
-  const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name: childName(scope, id) });
-  return live === undefined ? scope.record.jobOutputs[releaseKey(id)] : releaseSaid(live);
+  const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name: managedResourceName(scope, id) });
+  return live === undefined ? scope.checkpoint.jobOutputs[releaseKey(id)] : specRelease(live);
 }
 
-interface Scaled {
+interface ScalableSpec {
   readonly replicas?: number;
 }
 
 /** By the live spec, which stays the same object while its status is written. */
-const completions = new WeakMap<object, { readonly text: string; readonly whole: object | undefined }>();
+const defaultedSpecCache = new WeakMap<object, { readonly text: string; readonly defaulted: object | undefined }>();
 
 /** What is wanted, with every default; undefined where the live one cannot be read. */
-function completed(kind: Kind, wanted: Scaled, live: Scaled | undefined): object | undefined {
-  if (live === undefined || typeof parsedSpec(kind, live) === 'string') return undefined;
-  const text = JSON.stringify(wanted);
-  let known = completions.get(live);
-  if (known?.text !== text)
-    completions.set(live, (known = { text, whole: kind.declaration.spec.safeParse(wanted).data }));
+function withSpecDefaults(
+  kind: KindDefinition,
+  desired: ScalableSpec,
+  live: ScalableSpec | undefined,
+): object | undefined {
+  if (live === undefined || typeof parseSpec(kind, live) === 'string') return undefined;
+  const text = JSON.stringify(desired);
+  let cached = defaultedSpecCache.get(live);
+  if (cached?.text !== text)
+    defaultedSpecCache.set(live, (cached = { text, defaulted: kind.declaration.spec.safeParse(desired).data }));
   // How many there are is left to whoever scales it where this resource does not say.
-  const isLeft = kind.plan.scales !== undefined && wanted.replicas === undefined;
-  return isLeft ? { ...known.whole, replicas: live.replicas } : known.whole;
+  const isScaledExternally = kind.plan.scaleTarget !== undefined && desired.replicas === undefined;
+  return isScaledExternally ? { ...cached.defaulted, replicas: live.replicas } : cached.defaulted;
 }
 
-function judge<Spec>(scope: Scope<Spec>, { id }: ResourcePart<Spec>, live: KubeObject): Judgement {
+function assessComponentHealth<Spec>(
+  scope: RenderContext<Spec>,
+  { id }: ControlPlaneComponent<Spec>,
+  live: KubeObject,
+): HealthResult {
   const { kind, metadata } = live;
-  const peer = { kind, name: metadata.name, object: live };
-  const trouble = peerTrouble(peer);
-  const serves = availabilityOf(peer) === undefined;
-  if (trouble === undefined) {
+  const dependency = { kind, name: metadata.name, object: live };
+  const notReady = dependencyNotReady(dependency);
+  const available = dependencyUnavailable(dependency) === undefined;
+  if (notReady === undefined) {
     const message = `${kind}/${metadata.name} is Ready`;
-    return { is: 'ready', settled: true, reason: 'Ready', message, serves, learned: { completed: { [id]: 'Ready' } } };
+    return {
+      health: 'ready',
+      completed: true,
+      reason: 'Ready',
+      message,
+      available,
+      checkpointPatch: { completed: { [id]: 'Ready' } },
+    };
   }
-  const { conditions = [], cause, outages = [] } = storedStatus(live) ?? {};
+  const { conditions = [], cause, outages = [] } = readStoredStatus(live) ?? {};
   const isStalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
-  const isTroubled = cause?.needs === 'Retry' || cause?.needs === 'UserAction';
-  const isOut = outages.length > 0 && outages.at(-1)?.endTime === undefined;
+  const needsAttention = cause?.needs === 'Retry' || cause?.needs === 'UserAction';
+  const hasOpenOutage = outages.length > 0 && outages.at(-1)?.endTime === undefined;
   return {
-    is: 'progressing',
-    settled: scope.record.completed[id] === 'Ready',
+    health: 'progressing',
+    completed: scope.checkpoint.completed[id] === 'Ready',
     reason: 'NotReady',
-    message: trouble.message,
-    serves,
-    since: trouble.since,
+    message: notReady.message,
+    available,
+    since: notReady.since,
     ...(isStalled ? { stalled: true } : {}),
-    ...(isTroubled ? { troubled: true } : {}),
+    ...(needsAttention ? { warning: true } : {}),
     // What it notes as an outage is one of the whole; else it is being changed.
-    ...(serves && !isOut ? { rolling: true } : {}),
+    ...(available && !hasOpenOutage ? { rollingOut: true } : {}),
   };
 }
 
@@ -117,58 +138,68 @@ function judge<Spec>(scope: Scope<Spec>, { id }: ResourcePart<Spec>, live: KubeO
  * The fields of a kind as a block in the spec of another, without those that the other sets, and with the rules that
  * speak of what is left.
  */
-export function blockOf(kind: Kind, without: readonly string[]): z.ZodObject {
+export function embeddedSpecSchema(kind: KindDefinition, omittedFields: readonly string[]): z.ZodObject {
   const { shape } = kind.declaration.spec;
   const fields = Object.fromEntries(
     Object.entries(shape)
-      .filter(([name]) => !without.includes(name))
-      .map(([name, field]) => [name, name in left ? leaving(field as z.ZodType, left[name]) : field]),
+      .filter(([name]) => !omittedFields.includes(name))
+      .map(([name, field]) => [
+        name,
+        name in fieldsWithoutDefault ? withoutDefault(field as z.ZodType, fieldsWithoutDefault[name]) : field,
+      ]),
   );
   return z.strictObject(fields as z.ZodRawShape);
 }
 
-const members =
+const ovnReplicasDescription =
   'Number of members of this OVN database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.';
 
 /** Fields without a default of their own, where a resource is described within another. */
-const left: Readonly<Record<string, string>> = {
+const fieldsWithoutDefault: Readonly<Record<string, string>> = {
   deletionPolicy:
     'Whether the data, passwords and keys of this component are kept when the component is deleted. Retain keeps them. Delete removes them permanently. Defaults to the value of spec.deletionPolicy.',
   release:
     'OpenStack release that selects the container images of this component. If omitted, OpenStack services use the value of spec.release, while MariaDB, RabbitMQ, Memcached and OVN keep the release that they were created with.',
   replicas:
     'Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Placement, Neutron and Nova. In all other cases, the component starts with 1 Pod by default, and the control plane does not revert manual or automatic scaling.',
-  northboundDBReplicas: members,
-  southboundDBReplicas: members,
+  northboundDBReplicas: ovnReplicasDescription,
+  southboundDBReplicas: ovnReplicasDescription,
   northdReplicas:
     'Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 2 if spec.availability is HA, and to 1 otherwise.',
 };
 
-function leaving(field: z.ZodType, about = ''): z.ZodType {
+function withoutDefault(field: z.ZodType, description = ''): z.ZodType {
   const inner = field instanceof z.ZodDefault ? (field.unwrap() as z.ZodType) : field;
-  return inner.optional().describe(about);
+  return inner.optional().describe(description);
 }
 
 /** With the rules that speak of what is left of the kind's fields. */
-export function ruled<T extends z.ZodType>(block: T, kind: Kind, without: readonly string[]): T {
+export function withEmbeddedSpecRules<T extends z.ZodType>(
+  schema: T,
+  kind: KindDefinition,
+  omittedFields: readonly string[],
+): T {
   const rules = (kind.declaration.rules ?? []).filter(
-    ({ rule }) => !without.some((name) => new RegExp(`[sS]elf\\.${name}\\b`).test(rule)),
+    ({ rule }) => !omittedFields.some((name) => new RegExp(`[sS]elf\\.${name}\\b`).test(rule)),
   );
   const validations = rules.length === 0 ? {} : { 'x-kubernetes-validations': rules };
-  const { kind: name, about } = kind.declaration;
-  return block.meta({
+  const { kind: name, description } = kind.declaration;
+  return schema.meta({
     ...validations,
-    description: `Settings for the ${name} resource of the control plane. ${about}`,
+    description: `Settings for the ${name} resource of the control plane. ${description}`,
   }) as T;
 }
 
 /** How a resource that was made stands, for the status of the one that made it. */
-export function standingOf<Spec>(scope: Scope<Spec>, { id, kind }: ResourcePart<Spec>): Standing {
-  const name = childName(scope, id);
+export function getComponentStatus<Spec>(
+  scope: RenderContext<Spec>,
+  { id, kind }: ControlPlaneComponent<Spec>,
+): ComponentStatus {
+  const name = managedResourceName(scope, id);
   const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name });
   const status = (live?.['status'] ?? {}) as { state?: string; waitingFor?: string };
-  const release = releaseSaid(live);
-  const isReady = live !== undefined && peerTrouble({ kind: live.kind, name, object: live }) === undefined;
+  const release = specRelease(live);
+  const isReady = live !== undefined && dependencyNotReady({ kind: live.kind, name, object: live }) === undefined;
   return {
     kind: kind.declaration.kind,
     name,
@@ -179,7 +210,7 @@ export function standingOf<Spec>(scope: Scope<Spec>, { id, kind }: ResourcePart<
   };
 }
 
-export const standing = z.object({
+export const componentStatusSchema = z.object({
   kind: z.string().max(64).describe("Kind of the component's custom resource, such as Keystone."),
   name: z.string().max(64).describe("Name of the component's custom resource."),
   ready: z.boolean().describe('Whether the component is Ready with its latest spec.'),
@@ -191,4 +222,4 @@ export const standing = z.object({
   waitingFor: z.string().max(304).optional().describe('Message that explains why the component is not Ready.'),
 });
 
-type Standing = z.output<typeof standing>;
+type ComponentStatus = z.output<typeof componentStatusSchema>;

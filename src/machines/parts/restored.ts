@@ -1,39 +1,50 @@
-import { additionsTo, type Additions, type Whose } from '../../kube/additions.ts';
+import { findForeignFields, type ForeignFields, type FieldPolicy } from '../../kube/additions.ts';
 import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
-import { Annotation, ForeignLabel } from '../engine/annotations.ts';
-import type { Due, Finding } from '../engine/child.ts';
-import type { Scope } from '../engine/scope.ts';
-import { repairBackoff } from './repair-backoff.ts';
-import { whoseSpec } from './whose-field.ts';
+import { Annotation, KubernetesLabel } from '../engine/annotations.ts';
+import type { Action, Observation } from '../engine/child.ts';
+import type { RenderContext } from '../engine/scope.ts';
+import { driftRepairBackoff } from './repair-backoff.ts';
+import { specFieldPoliciesByKind } from './whose-field.ts';
 
-const compared = new WeakMap<KubeObject, { readonly wanted: string; readonly additions: Additions | undefined }>();
+const foreignFieldsCache = new WeakMap<
+  KubeObject,
+  { readonly desiredDigest: string; readonly additions: ForeignFields | undefined }
+>();
 
 /** The spec that is wanted with all its defaults; undefined where the live one has more than this version knows. */
-export type Complete = (wanted: unknown, live: unknown) => unknown;
+export type SpecDefaulter = (desired: unknown, live: unknown) => unknown;
 
 /** What others have added where they may not; remembered for as long as neither object changes. */
-export function additionsIn(live: KubeObject, wanted: KubeObject, complete?: Complete): Additions | undefined {
-  const digest = wanted.metadata.annotations?.[Annotation.applied] ?? '';
-  const known = compared.get(live);
-  if (known?.wanted === digest) return known.additions;
-  const whole = complete?.(wanted['spec'], live['spec']);
-  const spec = whole === undefined ? whoseSpec[live.kind] : { isWhole: true as const };
-  const additions = additionsTo({ spec: whole ?? wanted['spec'] }, live, whoseObject(wanted, spec));
-  compared.set(live, { wanted: digest, additions });
+export function detectForeignFields(
+  live: KubeObject,
+  desired: KubeObject,
+  withDefaults?: SpecDefaulter,
+): ForeignFields | undefined {
+  const digest = desired.metadata.annotations?.[Annotation.applied] ?? '';
+  const cached = foreignFieldsCache.get(live);
+  if (cached?.desiredDigest === digest) return cached.additions;
+  const defaultedSpec = withDefaults?.(desired['spec'], live['spec']);
+  const spec = defaultedSpec === undefined ? specFieldPoliciesByKind[live.kind] : { isAtomic: true as const };
+  const additions = findForeignFields(
+    { spec: defaultedSpec ?? desired['spec'] },
+    live,
+    objectFieldPolicy(desired, spec),
+  );
+  foreignFieldsCache.set(live, { desiredDigest: digest, additions });
   return additions;
 }
 
-function whoseObject(wanted: KubeObject, spec: Whose = {}): Whose {
-  const isData = wanted.metadata.ownerReferences === undefined;
+function objectFieldPolicy(desired: KubeObject, spec: FieldPolicy = {}): FieldPolicy {
+  const isRetained = desired.metadata.ownerReferences === undefined;
   return {
     fields: {
       spec,
       metadata: {
         fields: {
           // Data that gets an owner goes with it.
-          ...(isData ? { ownerReferences: { isOurs: true } } : {}),
+          ...(isRetained ? { ownerReferences: { isExclusive: true } } : {}),
           // With this label a Service is nothing to kube-proxy, and leads nowhere.
-          labels: { fields: { [ForeignLabel.serviceProxy]: { isOurs: true } } },
+          labels: { fields: { [KubernetesLabel.serviceProxy]: { isExclusive: true } } },
         },
       },
     },
@@ -41,82 +52,104 @@ function whoseObject(wanted: KubeObject, spec: Whose = {}): Whose {
 }
 
 /** From so many times in a row a person is told that somebody does not give in. */
-const stalledFrom = 2;
+const stalledAfterRepairs = 2;
 
 /**
  * Takes away what others have added: at once, and then ever more seldom. A tool that puts it back each time would
  * otherwise restart Pods without end; how often it was done stands on the object itself.
  */
-export function restored<Spec>(
-  scope: Scope<Spec>,
+export function removeForeignFields<Spec>(
+  scope: RenderContext<Spec>,
   type: ResourceType,
   live: KubeObject,
-  { found, fields, patch }: Omit<Additions, 'patched'>,
-): Partial<Finding> {
-  const what = found.join(', ').slice(0, 300);
-  const due = {
+  { descriptions, fields, patch }: Omit<ForeignFields, 'patched'>,
+): Partial<Observation> {
+  const description = descriptions.join(', ').slice(0, 300);
+  const action = {
     verb: 'patch',
     type,
     ref: refOf(live),
     patch,
     fields,
-    repairs: true,
-    why: `reverting changes made by another client (${what})`,
+    revertsDrift: true,
+    why: `reverting changes made by another client (${description})`,
   } as const;
-  return inTurn(scope, live, due, `another client repeated a change that the operator had reverted (${what})`);
+  return repairWithBackoff(
+    scope,
+    live,
+    action,
+    `another client repeated a change that the operator had reverted (${description})`,
+  );
 }
 
 /**
  * Brings back what others have changed, in the same turns: an admission policy changes it again as it is written, and no
  * apply ever helps. `instead`: what to do about that one.
  */
-export function broughtBack<Spec>(scope: Scope<Spec>, live: KubeObject, due: Repair, instead = ''): Partial<Finding> {
-  if (due.cause !== undefined) return { due };
-  const what = `${due.why}. The operator reverted this change, but an admission policy or another client repeated it${instead}`;
-  return inTurn(scope, live, due, what);
+export function revertDrift<Spec>(
+  scope: RenderContext<Spec>,
+  live: KubeObject,
+  action: RepairAction,
+  hint = '',
+): Partial<Observation> {
+  if (action.cause !== undefined) return { action };
+  const description = `${action.why}. The operator reverted this change, but an admission policy or another client repeated it${hint}`;
+  return repairWithBackoff(scope, live, action, description);
 }
 
 /** What others have added is taken away first, for that brings back the rest; `repair` where something else differs. */
-export function undone<Spec>(
-  scope: Scope<Spec>,
+export function correctDrift<Spec>(
+  scope: RenderContext<Spec>,
   type: ResourceType,
   live: KubeObject,
-  additions: Additions | undefined,
-  repair: Repair | undefined,
-): Partial<Finding> {
-  if (additions !== undefined) return restored(scope, type, live, additions);
-  return repair === undefined ? {} : broughtBack(scope, live, repair);
+  additions: ForeignFields | undefined,
+  repair: RepairAction | undefined,
+): Partial<Observation> {
+  if (additions !== undefined) return removeForeignFields(scope, type, live, additions);
+  return repair === undefined ? {} : revertDrift(scope, live, repair);
 }
 
-type Repair = Extract<Due, { verb: 'apply' | 'patch' }>;
+type RepairAction = Extract<Action, { verb: 'apply' | 'patch' }>;
 
-function inTurn<Spec>(scope: Scope<Spec>, live: KubeObject, due: Repair, what: string): Partial<Finding> {
-  const { times, next, annotation } = repairBackoff(scope, live, due.fields ?? []);
+function repairWithBackoff<Spec>(
+  scope: RenderContext<Spec>,
+  live: KubeObject,
+  action: RepairAction,
+  description: string,
+): Partial<Observation> {
+  const { times, next, annotation } = driftRepairBackoff(scope, live, action.fields ?? []);
   if (next > scope.now) {
     const name = `${scope.namespace} ${live.kind.toLowerCase()}/${live.metadata.name}`;
     return {
-      is: 'progressing',
+      health: 'progressing',
       reason: 'Overridden',
       message:
-        `${live.kind}/${live.metadata.name}: ${what}. To identify the client, run 'kubectl get -n ${name} -o yaml --show-managed-fields'. ` +
+        `${live.kind}/${live.metadata.name}: ${description}. To identify the client, run 'kubectl get -n ${name} -o yaml --show-managed-fields'. ` +
         `The operator reverts the change again at ${new Date(next).toISOString()}`,
-      troubled: true,
-      ...(times >= stalledFrom ? { stalled: true } : {}),
-      wakeAt: next,
+      warning: true,
+      ...(times >= stalledAfterRepairs ? { stalled: true } : {}),
+      requeueAt: next,
     };
   }
-  return { due: marked(due, live, { [Annotation.restored]: annotation }) };
+  return { action: withAnnotations(action, live, { [Annotation.restored]: annotation }) };
 }
 
-function marked(due: Repair, live: KubeObject, mark: Readonly<Record<string, string>>): Due {
-  if (due.verb === 'apply') {
-    const { metadata } = due.object;
+function withAnnotations(
+  action: RepairAction,
+  live: KubeObject,
+  extraAnnotations: Readonly<Record<string, string>>,
+): Action {
+  if (action.verb === 'apply') {
+    const { metadata } = action.object;
     return {
-      ...due,
-      object: { ...due.object, metadata: { ...metadata, annotations: { ...metadata.annotations, ...mark } } },
+      ...action,
+      object: {
+        ...action.object,
+        metadata: { ...metadata, annotations: { ...metadata.annotations, ...extraAnnotations } },
+      },
     };
   }
-  const { metadata, ...rest } = due.patch as { metadata?: { annotations?: object } };
-  const annotations = { ...metadata?.annotations, ...mark };
-  return { ...due, patch: { ...rest, metadata: { ...metadata, uid: live.metadata.uid, annotations } } };
+  const { metadata, ...rest } = action.patch as { metadata?: { annotations?: object } };
+  const annotations = { ...metadata?.annotations, ...extraAnnotations };
+  return { ...action, patch: { ...rest, metadata: { ...metadata, uid: live.metadata.uid, annotations } } };
 }

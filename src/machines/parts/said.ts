@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../kube/object.ts';
 
 /** A condition, as the controller of another project writes it. */
-export interface Said {
+export interface ExternalCondition {
   readonly type: string;
   readonly status: string;
   readonly reason: string;
@@ -10,8 +10,13 @@ export interface Said {
 }
 
 /** Those of this type that are about the object as it is now. */
-export function currentOf({ metadata }: KubeObject, conditions: readonly Said[], wanted: string): readonly Said[] {
+export function currentConditionsOfType(
+  { metadata }: KubeObject,
+  conditions: readonly ExternalCondition[],
+  conditionType: string,
+): readonly ExternalCondition[] {
   return conditions.filter(
-    ({ type, observedGeneration = Infinity }) => type === wanted && observedGeneration >= (metadata.generation ?? 0),
+    ({ type, observedGeneration = Infinity }) =>
+      type === conditionType && observedGeneration >= (metadata.generation ?? 0),
   );
 }

@@ -1,42 +1,47 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { conditionOf, isReady, testCloud, type TestCloud } from '../../../test/support/cloud.ts';
+import { conditionOf, isReady, createTestCluster, type TestCluster } from '../../../test/support/cloud.ts';
 import { Builtin } from '../../kube/object.ts';
 import { defineKind } from '../engine/kind.ts';
-import { machineFor } from '../engine/machine/machine.ts';
-import { volume } from './data/volume.ts';
-import { job } from './pods/job.ts';
-import { directPod, imageFor } from './pods/pod-spec.ts';
-import { deployment } from './pods/workload.ts';
-import { forEach } from './several.ts';
-import { deletionPolicy, image } from './spec.ts';
+import { buildKindMachine } from '../engine/machine/machine.ts';
+import { deploymentVolume } from './data/volume.ts';
+import { jobResource } from './pods/job.ts';
+import { restrictedPodSpec, imageFor } from './pods/pod-spec.ts';
+import { deploymentResource } from './pods/workload.ts';
+import { resourcePerName } from './several.ts';
+import { deletionPolicyField, imageField } from './spec.ts';
 
-const spec = z.strictObject({ backends: z.array(z.string().max(16)).max(8).default([]), image, deletionPolicy });
+const spec = z.strictObject({
+  backends: z.array(z.string().max(16)).max(8).default([]),
+  image: imageField,
+  deletionPolicy: deletionPolicyField,
+});
 type Spec = z.output<typeof spec>;
 const names = ({ backends }: Spec): readonly string[] => backends;
 
 /** Made up: a volume, a Job and a workload for each back end that the spec names. */
 const storage = defineKind(
-  { kind: 'Storage', plural: 'storages', about: 'Back ends.', spec },
+  { kind: 'Storage', plural: 'storages', description: 'Back ends.', spec },
   {
     version: 1,
     steps: {
       Formatted: {
-        about: 'Each back end has its disk.',
-        apply: [
-          forEach<Spec>({
+        description: 'Each back end has its disk.',
+        resources: [
+          resourcePerName<Spec>({
             id: 'disk',
             names,
-            child: (id, name) => volume({ id, component: id, storage: () => ({ size: `${name.length}Gi` }) }),
+            resourceFor: (id, name) =>
+              deploymentVolume({ id, component: id, storage: () => ({ size: `${name.length}Gi` }) }),
           }),
-          forEach<Spec>({
+          resourcePerName<Spec>({
             id: 'format',
             names,
-            child: (id, name) =>
-              job({
+            resourceFor: (id, name) =>
+              jobResource({
                 id,
-                key: () => ({ backend: name }),
-                program: (scope) => ({
+                inputs: () => ({ backend: name }),
+                container: (scope) => ({
                   name: id,
                   image: imageFor(scope, 'cinder'),
                   user: 1,
@@ -48,18 +53,18 @@ const storage = defineKind(
         ],
       },
       Deployed: {
-        about: 'Each back end answers.',
-        apply: [
-          forEach<Spec>({
+        description: 'Each back end answers.',
+        resources: [
+          resourcePerName<Spec>({
             id: 'backend',
             names,
-            child: (id, name) =>
-              deployment({
+            resourceFor: (id, name) =>
+              deploymentResource({
                 id,
                 replicas: () => 1,
                 image: (scope) => imageFor(scope, 'cinder'),
                 pod: (scope) =>
-                  directPod(scope, {
+                  restrictedPodSpec(scope, {
                     name: id,
                     image: imageFor(scope, 'cinder'),
                     user: 1,
@@ -74,17 +79,18 @@ const storage = defineKind(
   },
 );
 
-let cloud: TestCloud;
+let cloud: TestCluster;
 const cr = () => cloud.cr('Storage', 's');
-const write = (backends: readonly string[]) => cloud.apply('Storage', 's', { backends, deletionPolicy: 'Delete' });
-const settled = async (): Promise<void> => {
+const applyBackends = (backends: readonly string[]) =>
+  cloud.apply('Storage', 's', { backends, deletionPolicy: 'Delete' });
+const waitForReady = async (): Promise<void> => {
   const { generation } = cr()!.metadata;
-  const isSeen = () => (cr()?.['status'] as { observedGeneration?: number })?.observedGeneration === generation;
-  expect(await cloud.clock.until(() => isSeen() && isReady(cr()), 600_000)).toBe(true);
+  const isObserved = () => (cr()?.['status'] as { observedGeneration?: number })?.observedGeneration === generation;
+  expect(await cloud.clock.advanceUntil(() => isObserved() && isReady(cr()), 600_000)).toBe(true);
   await cloud.clock.advance(10_000);
 };
 /** Name → uid of what is there. */
-const there = () =>
+const existingUids = () =>
   Object.fromEntries(
     [Builtin.Deployment, Builtin.Job, Builtin.PersistentVolumeClaim].flatMap((type) =>
       cloud.world.api.store
@@ -95,12 +101,12 @@ const there = () =>
 
 describe('A step whose children follow the spec', () => {
   beforeAll(async () => {
-    cloud = await testCloud({ kinds: [storage] });
+    cloud = await createTestCluster({ kinds: [storage] });
     await cloud.start();
   });
 
   it('is one effect in the picture, however many there are', () => {
-    const { Ready } = machineFor(storage).states as Record<string, { invoke: { id: string }[] }>;
+    const { Ready } = buildKindMachine(storage).states as Record<string, { invoke: { id: string }[] }>;
     expect(Ready?.invoke.map(({ id }) => id)).toEqual([
       'hold',
       'claim:disk',
@@ -111,20 +117,20 @@ describe('A step whose children follow the spec', () => {
   });
 
   it('is done with none', async () => {
-    await write([]);
-    await settled();
-    expect(there()).toEqual({});
+    await applyBackends([]);
+    await waitForReady();
+    expect(existingUids()).toEqual({});
   });
 
   it('has all for each, by the same steps, and says which of them it waits for', async () => {
-    cloud.world.faults.begin('image-missing:s-backend-b');
-    await write(['a', 'b']);
-    const why = (): string => conditionOf(cr(), 'Ready')?.message ?? '';
-    expect(await cloud.clock.until(() => why().includes('ImagePull'), 600_000)).toBe(true);
-    expect(why()).toContain('Deployment/s-backend-b');
-    cloud.world.faults.end('image-missing:s-backend-b');
-    await settled();
-    expect(Object.keys(there()).sort()).toEqual([
+    cloud.world.faults.inject('image-missing:s-backend-b');
+    await applyBackends(['a', 'b']);
+    const readyMessage = (): string => conditionOf(cr(), 'Ready')?.message ?? '';
+    expect(await cloud.clock.advanceUntil(() => readyMessage().includes('ImagePull'), 600_000)).toBe(true);
+    expect(readyMessage()).toContain('Deployment/s-backend-b');
+    cloud.world.faults.clear('image-missing:s-backend-b');
+    await waitForReady();
+    expect(Object.keys(existingUids()).sort()).toEqual([
       'Deployment/s-backend-a',
       'Deployment/s-backend-b',
       'Job/s-format-a',
@@ -135,10 +141,10 @@ describe('A step whose children follow the spec', () => {
   });
 
   it('takes away what is named no more, but its data, and touches no other', async () => {
-    const before = there();
-    await write(['b', 'c']);
-    await settled();
-    const after = there();
+    const before = existingUids();
+    await applyBackends(['b', 'c']);
+    await waitForReady();
+    const after = existingUids();
     expect(Object.keys(after).sort()).toEqual([
       'Deployment/s-backend-b',
       'Deployment/s-backend-c',
@@ -153,8 +159,8 @@ describe('A step whose children follow the spec', () => {
 
   it('goes with all that there ever was', async () => {
     await cloud.admin.delete(storage.type, { namespace: 'default', name: 's' });
-    expect(await cloud.clock.until(() => cr() === undefined, 600_000)).toBe(true);
+    expect(await cloud.clock.advanceUntil(() => cr() === undefined, 600_000)).toBe(true);
     await cloud.clock.advance(60_000);
-    expect(there()).toEqual({});
+    expect(existingUids()).toEqual({});
   });
 });

@@ -1,16 +1,16 @@
 import { z } from 'zod';
-import { leastPrivilege } from './access/least-privilege.ts';
-import { availability } from './availability.ts';
-import { quantityValue } from '../../kube/quantity.ts';
-import type { Rule } from '../engine/kind.ts';
-import { releases, standardRelease } from './data/releases.ts';
-import { tls } from './tls/tls-spec.ts';
-import { objectName, refusedUnless, text } from './validation.ts';
+import { leastPrivilegeField } from './access/least-privilege.ts';
+import { availabilityField } from './availability.ts';
+import { parseQuantity } from '../../kube/quantity.ts';
+import type { CelValidationRule } from '../engine/kind.ts';
+import { supportedReleases, defaultRelease } from './data/releases.ts';
+import { apiTlsField } from './tls/tls-spec.ts';
+import { objectNameField, celValidations, patternStringField } from './validation.ts';
 
 /** Fields that several kinds share. Every leaf is bounded; every bound has a reason a person can guess. */
 
-export { caSecretName, issuerRef, tlsModes, type Secured } from './tls/tls-spec.ts';
-export { objectName, refusedUnless, text, tls };
+export { caSecretNameField, issuerRefField, tlsModes, type TlsSpec } from './tls/tls-spec.ts';
+export { objectNameField, celValidations, patternStringField, apiTlsField };
 
 /** A whole number or a text, as Kubernetes takes them; `quantityValue` reads both. */
 export type Quantity = string | number;
@@ -20,29 +20,29 @@ export type Quantity = string | number;
  * gone through once: a server before Kubernetes 1.34 reckons with one of any length here, and refuses a definition for
  * what that might cost.
  */
-function quantity(q: string, instead: string) {
-  const rule = `[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, ${q}))`;
+function quantitySchema(boundsExpression: string, errorMessage: string) {
+  const rule = `[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, ${boundsExpression}))`;
   return z
-    .union([z.int().min(0), z.string().max(32).refine(isQuantity, instead)])
-    .meta(refusedUnless({ rule, message: instead }));
+    .union([z.int().min(0), z.string().max(32).refine(isQuantity, errorMessage)])
+    .meta(celValidations({ rule, message: errorMessage }));
 }
 
 function isQuantity(text: string): boolean {
-  return (quantityValue(text) ?? -1) >= 0;
+  return (parseQuantity(text) ?? -1) >= 0;
 }
 
-const isMebibyte = "q.compareTo(quantity('1Mi')) >= 0";
+const atLeastOneMebibyte = "q.compareTo(quantity('1Mi')) >= 0";
 
-const amounts = z
+const resourceAmounts = z
   .strictObject({
-    cpu: quantity(
+    cpu: quantitySchema(
       "q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0",
       'cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"',
     )
       .optional()
       .describe('Amount of CPU in cores, such as "500m" or 2.'),
-    memory: quantity(
-      `${isMebibyte} || q.compareTo(quantity('0')) == 0`,
+    memory: quantitySchema(
+      `${atLeastOneMebibyte} || q.compareTo(quantity('0')) == 0`,
       'memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes',
     )
       .optional()
@@ -50,19 +50,19 @@ const amounts = z
   })
   .optional();
 
-const labelValue = text(
+const labelValue = patternStringField(
   63,
   /^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$/,
   'a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit',
 );
 
 // Kubernetes lets a key have 253 + 1 + 63 characters; with 253 for all of it, no prefix can be too long either.
-const labelKeyForm =
+const labelKeyPattern =
   /^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;
-const labelKeyInstead = 'each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk';
-const labelKey = text(253, labelKeyForm, labelKeyInstead);
+const labelKeyMessage = 'each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk';
+const labelKey = patternStringField(253, labelKeyPattern, labelKeyMessage);
 
-export const image = text(
+export const imageField = patternStringField(
   255,
   /^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$/,
   'image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble',
@@ -73,7 +73,7 @@ export const image = text(
   );
 
 /** What a Pod would be refused for later. */
-const tolerationRules: readonly Rule[] = [
+const tolerationRules: readonly CelValidationRule[] = [
   {
     rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''",
     message: 'value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal',
@@ -91,25 +91,25 @@ const tolerationRules: readonly Rule[] = [
 ];
 
 /** What other programs are told by an object. */
-export const annotations = z
+export const annotationsField = z
   .record(labelKey, z.string().max(1024))
   .optional()
   .meta({
     maxProperties: 32,
-    ...refusedUnless({
-      rule: `self.all(key, key.size() <= 253 && key.matches(r'${labelKeyForm.source}'))`,
-      message: labelKeyInstead,
+    ...celValidations({
+      rule: `self.all(key, key.size() <= 253 && key.matches(r'${labelKeyPattern.source}'))`,
+      message: labelKeyMessage,
     }),
   });
 
-export const placement = {
+export const schedulingFields = {
   resources: z
     .strictObject({
-      requests: amounts.describe('CPU and memory that Kubernetes reserves for each container.'),
-      limits: amounts.describe('Maximum CPU and memory that each container can use.'),
+      requests: resourceAmounts.describe('CPU and memory that Kubernetes reserves for each container.'),
+      limits: resourceAmounts.describe('Maximum CPU and memory that each container can use.'),
     })
     .optional()
-    .meta(refusedUnless(withinLimit('cpu'), withinLimit('memory')))
+    .meta(celValidations(requestWithinLimitRule('cpu'), requestWithinLimitRule('memory')))
     .describe(
       'CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.',
     ),
@@ -118,9 +118,9 @@ export const placement = {
     .optional()
     .meta({
       maxProperties: 16,
-      ...refusedUnless({
-        rule: `self.all(key, key.size() <= 253 && key.matches(r'${labelKeyForm.source}'))`,
-        message: labelKeyInstead,
+      ...celValidations({
+        rule: `self.all(key, key.size() <= 253 && key.matches(r'${labelKeyPattern.source}'))`,
+        message: labelKeyMessage,
       }),
     })
     .describe(
@@ -157,12 +157,12 @@ export const placement = {
               'Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.',
             ),
         })
-        .meta(refusedUnless(...tolerationRules)),
+        .meta(celValidations(...tolerationRules)),
     )
     .max(16)
     .optional()
     .describe('Tolerations that allow the Pods to run on nodes with matching taints.'),
-  priorityClassName: objectName('a PriorityClass')
+  priorityClassName: objectNameField('a PriorityClass')
     .optional()
     .describe('Name of the PriorityClass for the Pods. Does not apply to Pods that use the host network.'),
   topologyKey: labelKey
@@ -172,28 +172,28 @@ export const placement = {
     ),
 };
 
-function withinLimit(of: 'cpu' | 'memory'): Rule {
+function requestWithinLimitRule(resourceName: 'cpu' | 'memory'): CelValidationRule {
   return {
-    rule: `!has(self.requests) || !has(self.limits) || !has(self.requests.${of}) || !has(self.limits.${of}) || ${isAtMost(`self.requests.${of}`, `self.limits.${of}`)}`,
-    message: `requests.${of} must not exceed limits.${of}. Lower the request, or raise the limit`,
+    rule: `!has(self.requests) || !has(self.limits) || !has(self.requests.${resourceName}) || !has(self.limits.${resourceName}) || ${atMostExpression(`self.requests.${resourceName}`, `self.limits.${resourceName}`)}`,
+    message: `requests.${resourceName} must not exceed limits.${resourceName}. Lower the request, or raise the limit`,
   };
 }
 
 /** Also true of what is no quantity: that is told where it stands. */
-function isAtMost(less: string, more: string): string {
-  return `[string(${less})].all(a, [string(${more})].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))`;
+function atMostExpression(lower: string, upper: string): string {
+  return `[string(${lower})].all(a, [string(${upper})].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))`;
 }
 
-export function replicas(most = 32) {
+export function replicasField(max = 32) {
   return z
     .int()
     .min(0)
-    .max(most)
+    .max(max)
     .default(1)
     .describe('Number of Pods. Set to 0 to stop the service and keep its data. Defaults to 1.');
 }
 
-export const spread = z
+export const spreadField = z
   .enum(['Required', 'Preferred'])
   .optional()
   .describe(
@@ -201,39 +201,39 @@ export const spread = z
   );
 
 /** Of a kind that is one server, or a cluster of members where the field `by` says so. */
-export function clusterRules(by: string, cluster: string): readonly Rule[] {
+export function clusterReplicaRules(flagField: string, cluster: string): readonly CelValidationRule[] {
   return [
     {
-      rule: `self.${by} || !has(self.replicas) || self.replicas <= 1`,
-      message: `replicas must be 0 or 1 unless ${by} is true. To run ${cluster}, set ${by} to true`,
+      rule: `self.${flagField} || !has(self.replicas) || self.replicas <= 1`,
+      message: `replicas must be 0 or 1 unless ${flagField} is true. To run ${cluster}, set ${flagField} to true`,
     },
     {
-      rule: `!self.${by} || !has(self.replicas) || self.replicas in [0, 1, 3, 5]`,
-      message: `replicas must be 0, 1, 3 or 5 when ${by} is true, because an even number of members does not improve fault tolerance`,
+      rule: `!self.${flagField} || !has(self.replicas) || self.replicas in [0, 1, 3, 5]`,
+      message: `replicas must be 0, 1, 3 or 5 when ${flagField} is true, because an even number of members does not improve fault tolerance`,
     },
     {
-      rule: `self.${by} || !oldSelf.${by}`,
-      message: `${by} must remain true, because ${cluster} cannot be converted to a standalone server. To run one member, set replicas to 1`,
+      rule: `self.${flagField} || !oldSelf.${flagField}`,
+      message: `${flagField} must remain true, because ${cluster} cannot be converted to a standalone server. To run one member, set replicas to 1`,
     },
   ];
 }
 
-export const deletionPolicy = z
+export const deletionPolicyField = z
   .enum(['Retain', 'Delete'])
   .default('Retain')
   .describe(
     'Whether volumes, databases, passwords and keys are kept when this custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to Retain.',
   );
 
-export const storage = z
+export const storageField = z
   .strictObject({
-    size: quantity(
-      isMebibyte,
+    size: quantitySchema(
+      atLeastOneMebibyte,
       'size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes',
     )
       .default('10Gi')
       .describe('Size of the volume. Can be increased but not decreased. Defaults to 10Gi.'),
-    storageClassName: objectName('a StorageClass', 253)
+    storageClassName: objectNameField('a StorageClass', 253)
       .optional()
       .describe("Name of the StorageClass for the volume. Immutable. Defaults to the cluster's default StorageClass."),
   })
@@ -241,15 +241,15 @@ export const storage = z
   .describe('Size and StorageClass of the persistent volume that stores the data.');
 
 /** The rules of a field made with `storage`. */
-export function storageRulesFor(field: string): readonly Rule[] {
-  const [now, old] = [`self.${field}`, `oldSelf.${field}`];
+export function storageRulesFor(field: string): readonly CelValidationRule[] {
+  const [current, old] = [`self.${field}`, `oldSelf.${field}`];
   return [
     {
-      rule: isAtMost(`${old}.size`, `${now}.size`),
+      rule: atMostExpression(`${old}.size`, `${current}.size`),
       message: `${field}.size must not be decreased. Specify the current size or a larger one`,
     },
     {
-      rule: `has(${now}.storageClassName) == has(${old}.storageClassName) && (!has(${now}.storageClassName) || ${now}.storageClassName == ${old}.storageClassName)`,
+      rule: `has(${current}.storageClassName) == has(${old}.storageClassName) && (!has(${current}.storageClassName) || ${current}.storageClassName == ${old}.storageClassName)`,
       message: `${field}.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data`,
     },
   ];
@@ -258,16 +258,16 @@ export function storageRulesFor(field: string): readonly Rule[] {
 export const storageRules = storageRulesFor('storage');
 
 /** Not a `z.enum`: a resource of a release that this version does not know is told so, and stays as it is. */
-export const release = z
+export const releaseField = z
   .string()
-  .meta({ enum: Object.keys(releases) })
+  .meta({ enum: Object.keys(supportedReleases) })
   .optional()
   .describe(
-    `OpenStack release that selects the container images. If omitted, an existing custom resource keeps its current release, and a new one uses the operator's default release (${standardRelease} unless the operator runs with the --release flag).`,
+    `OpenStack release that selects the container images. If omitted, an existing custom resource keeps its current release, and a new one uses the operator's default release (${defaultRelease} unless the operator runs with the --release flag).`,
   );
 
 /** Of every kind that has both. */
-export const releaseRules: readonly Rule[] = [
+export const releaseMatchesImageRules: readonly CelValidationRule[] = [
   {
     rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)",
     message: 'release must match the release in the image tag. Use the same release in both fields, or remove release',
@@ -275,19 +275,19 @@ export const releaseRules: readonly Rule[] = [
 ];
 
 /** A reference to another resource of the same namespace, by name. */
-export function ref(kind: string, standard: string) {
-  return text(
+export function dependencyRefField(kind: string, defaultName: string) {
+  return patternStringField(
     32,
     /^[a-z]([-a-z0-9]*[a-z0-9])?$/,
-    `the ${kind} name must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as ${standard}`,
+    `the ${kind} name must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as ${defaultName}`,
   )
-    .default(standard)
-    .describe(`Name of the ${kind} resource to use, in the same namespace. Defaults to ${standard}.`);
+    .default(defaultName)
+    .describe(`Name of the ${kind} resource to use, in the same namespace. Defaults to ${defaultName}.`);
 }
 
-export const database = z
+export const databaseCredentialsField = z
   .strictObject({
-    secretName: objectName('a Secret in this namespace')
+    secretName: objectNameField('a Secret in this namespace')
       .optional()
       .describe(
         'Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.',
@@ -297,14 +297,14 @@ export const database = z
   .describe('Credentials that the service uses to connect to its MariaDB database.');
 
 /** The rule on names that every kind has: those of its children are longer, and have to fit, too. */
-export function nameRuleFor(most = 32): Rule {
+export function metadataNameRule(max = 32): CelValidationRule {
   return {
-    rule: `self.metadata.name.size() <= ${most} && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')`,
-    message: `metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most ${most} characters`,
+    rule: `self.metadata.name.size() <= ${max} && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')`,
+    message: `metadata.name must start with a lowercase letter, end with a letter or digit, contain only a-z, 0-9 and hyphens, and have at most ${max} characters`,
   };
 }
 
-export const publicEndpoint = text(
+export const publicEndpointField = patternStringField(
   255,
   /^https?:\/\/[A-Za-z0-9.:[\]-]+(\/[A-Za-z0-9._~-]+)*$/,
   'the endpoint must be an http or https URL without an API version or a trailing slash, such as https://glance.cloud.example.org',
@@ -314,11 +314,11 @@ export const publicEndpoint = text(
     'External URL of the API, which is registered as the public endpoint in the Keystone catalog. You must provide a proxy or load balancer that serves this URL. Defaults to the in-cluster URL.',
   );
 
-export const networkPolicy = z
+export const networkPolicyField = z
   .strictObject({
     nodeCIDRs: z
       .array(
-        text(
+        patternStringField(
           43,
           /^[0-9a-f.:]+\/[0-9]{1,3}$/,
           'each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24',
@@ -335,30 +335,30 @@ export const networkPolicy = z
     'If set, the operator creates a NetworkPolicy that allows incoming connections only from the clients that need this service. An empty object ({}) is enough to enable the policy. If omitted, any Pod in the cluster can connect.',
   );
 
-export interface Walled {
-  readonly networkPolicy?: z.output<typeof networkPolicy>;
+export interface NetworkPolicySpec {
+  readonly networkPolicy?: z.output<typeof networkPolicyField>;
 }
 
 /** What every OpenStack service but Keystone says besides what is its own. */
-export const serviceFields = {
-  replicas: replicas(),
-  image,
-  release,
-  ...placement,
-  mariadbRef: ref('MariaDB', 'mariadb'),
-  memcachedRef: ref('Memcached', 'memcached'),
-  keystoneRef: ref('Keystone', 'keystone'),
-  publicEndpoint,
-  tls,
-  networkPolicy,
-  leastPrivilege,
-  availability,
-  database,
-  deletionPolicy,
+export const commonServiceFields = {
+  replicas: replicasField(),
+  image: imageField,
+  release: releaseField,
+  ...schedulingFields,
+  mariadbRef: dependencyRefField('MariaDB', 'mariadb'),
+  memcachedRef: dependencyRefField('Memcached', 'memcached'),
+  keystoneRef: dependencyRefField('Keystone', 'keystone'),
+  publicEndpoint: publicEndpointField,
+  tls: apiTlsField,
+  networkPolicy: networkPolicyField,
+  leastPrivilege: leastPrivilegeField,
+  availability: availabilityField,
+  database: databaseCredentialsField,
+  deletionPolicy: deletionPolicyField,
 };
 
-export const databaseRules: readonly Rule[] = [
-  ...releaseRules,
+export const databaseServiceRules: readonly CelValidationRule[] = [
+  ...releaseMatchesImageRules,
   {
     rule: 'self.mariadbRef == oldSelf.mariadbRef',
     message:
@@ -367,14 +367,14 @@ export const databaseRules: readonly Rule[] = [
 ];
 
 /** The peers that those fields name. */
-export const serviceUses = {
-  database: { kind: 'MariaDB', ref: (cr: { readonly mariadbRef: string }) => cr.mariadbRef, vital: true },
+export const commonServiceDependencies = {
+  database: { kind: 'MariaDB', ref: (cr: { readonly mariadbRef: string }) => cr.mariadbRef, critical: true },
   cache: { kind: 'Memcached', ref: (cr: { readonly memcachedRef: string }) => cr.memcachedRef },
-  identity: { kind: 'Keystone', ref: (cr: { readonly keystoneRef: string }) => cr.keystoneRef, vital: true },
+  identity: { kind: 'Keystone', ref: (cr: { readonly keystoneRef: string }) => cr.keystoneRef, critical: true },
 } as const;
 
 /** A host, by name or by address. */
-export const hostName = text(
+export const hostNameField = patternStringField(
   253,
   /^[A-Za-z0-9]([-A-Za-z0-9.:]*[A-Za-z0-9])?$/,
   'the host must be a valid hostname or IP address, such as nova-metadata',

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { testCloud } from '../../../test/support/cloud.ts';
+import { createTestCluster } from '../../../test/support/cloud.ts';
 import { Builtin } from '../../kube/object.ts';
 
 const options = ['read_timeout=20', 'heartbeat_timeout_threshold', 'ovsdb_probe_interval'];
@@ -11,7 +11,7 @@ it.each([
 ])(
   'database, broker and OVN clients time out only in a cluster, and migrations never do: $availability',
   async ({ availability, expected }) => {
-    const cloud = await testCloud();
+    const cloud = await createTestCluster();
     const operator = await cloud.start();
     await cloud.apply('OpenStackControlPlane', 'c', {
       availability,
@@ -20,7 +20,7 @@ it.each([
       ovnNetwork: spread,
     });
     const migration = () => cloud.get(Builtin.Job, 'c-neutron-db-sync');
-    expect(await cloud.clock.until(() => migration() !== undefined, 1_200_000)).toBe(true);
+    expect(await cloud.clock.advanceUntil(() => migration() !== undefined, 1_200_000)).toBe(true);
     const files = Object.values(cloud.get(Builtin.Secret, 'c-neutron-config')?.['data'] as Record<string, string>).map(
       (file) => atob(file),
     );

@@ -23,282 +23,291 @@ import type {
   V1Volume,
   V1VolumeMount,
 } from '@kubernetes/client-node';
-import type { Whose } from '../../kube/additions.ts';
+import type { FieldPolicy } from '../../kube/additions.ts';
 
 // Of every field of what we make: whose it is where we leave it out. Ours is what decides what an object does: which
 // programs run, as whom, with what, and where a name leads. Others may say where Pods run, how much they get, and what
 // is written on them. The compiler asks for each field that a new version of Kubernetes brings.
 
 /** Anybody's. */
-const theirs: Whose = {};
+const unmanaged: FieldPolicy = {};
 /** Nobody else's: what they put there goes. */
-const ours: Whose = { isOurs: true };
+const managed: FieldPolicy = { isExclusive: true };
 /** Nor may anything be added inside. Use it only for values in which the API server sets no defaults. */
-const whole: Whose = { isOurs: true, isWhole: true };
+const managedExactly: FieldPolicy = { isExclusive: true, isAtomic: true };
 
-type Fields<T> = Readonly<Record<keyof T, Whose>>;
+type Fields<T> = Readonly<Record<keyof T, FieldPolicy>>;
 
-function usually(value: unknown): Whose {
-  return { usually: value };
+function managedWithDefault(value: unknown): FieldPolicy {
+  return { defaultValue: value };
 }
 
 /** The server fills it in, so it is always there. */
-function part<T>(fields: Fields<T>): Whose {
+function alwaysPresent<T>(fields: Fields<T>): FieldPolicy {
   return { fields };
 }
 
 /** Not there unless we want it: an object, or a list of such. */
-function only<T>(fields: Fields<T>): Whose {
-  return { isOurs: true, fields };
+function managedObject<T>(fields: Fields<T>): FieldPolicy {
+  return { isExclusive: true, fields };
 }
 
-const securityContext = part<V1SecurityContext>({
-  allowPrivilegeEscalation: ours,
-  appArmorProfile: theirs,
-  capabilities: { fields: { add: ours } },
-  privileged: ours,
-  procMount: usually('Default'),
-  readOnlyRootFilesystem: theirs,
-  runAsGroup: ours,
-  runAsNonRoot: theirs,
-  runAsUser: ours,
-  seLinuxOptions: theirs,
-  seccompProfile: usually({ type: 'RuntimeDefault' }),
-  windowsOptions: theirs,
+const securityContext = alwaysPresent<V1SecurityContext>({
+  allowPrivilegeEscalation: managed,
+  appArmorProfile: unmanaged,
+  capabilities: { fields: { add: managed } },
+  privileged: managed,
+  procMount: managedWithDefault('Default'),
+  readOnlyRootFilesystem: unmanaged,
+  runAsGroup: managed,
+  runAsNonRoot: unmanaged,
+  runAsUser: managed,
+  seLinuxOptions: unmanaged,
+  seccompProfile: managedWithDefault({ type: 'RuntimeDefault' }),
+  windowsOptions: unmanaged,
 });
 
-const probe = only<V1Probe>({
-  exec: ours,
-  failureThreshold: theirs,
-  grpc: ours,
-  httpGet: ours,
-  initialDelaySeconds: theirs,
-  periodSeconds: theirs,
-  successThreshold: theirs,
-  tcpSocket: ours,
-  terminationGracePeriodSeconds: theirs,
-  timeoutSeconds: theirs,
+const probe = managedObject<V1Probe>({
+  exec: managed,
+  failureThreshold: unmanaged,
+  grpc: managed,
+  httpGet: managed,
+  initialDelaySeconds: unmanaged,
+  periodSeconds: unmanaged,
+  successThreshold: unmanaged,
+  tcpSocket: managed,
+  terminationGracePeriodSeconds: unmanaged,
+  timeoutSeconds: unmanaged,
 });
 
-const containers = only<V1Container>({
-  args: ours,
-  command: ours,
-  env: only<V1EnvVar>({
-    name: ours,
-    value: ours,
-    valueFrom: only<V1EnvVarSource>({
-      configMapKeyRef: ours,
-      fieldRef: ours,
-      fileKeyRef: ours,
-      resourceFieldRef: ours,
-      secretKeyRef: ours,
+const containers = managedObject<V1Container>({
+  args: managed,
+  command: managed,
+  env: managedObject<V1EnvVar>({
+    name: managed,
+    value: managed,
+    valueFrom: managedObject<V1EnvVarSource>({
+      configMapKeyRef: managed,
+      fieldRef: managed,
+      fileKeyRef: managed,
+      resourceFieldRef: managed,
+      secretKeyRef: managed,
     }),
   }),
-  envFrom: ours,
-  image: ours,
-  imagePullPolicy: theirs,
-  lifecycle: only<V1Lifecycle>({ postStart: whole, preStop: whole, stopSignal: ours }),
+  envFrom: managed,
+  image: managed,
+  imagePullPolicy: unmanaged,
+  lifecycle: managedObject<V1Lifecycle>({ postStart: managedExactly, preStop: managedExactly, stopSignal: managed }),
   livenessProbe: probe,
-  name: ours,
-  ports: only<V1ContainerPort>({ containerPort: ours, hostIP: ours, hostPort: ours, name: theirs, protocol: theirs }),
+  name: managed,
+  ports: managedObject<V1ContainerPort>({
+    containerPort: managed,
+    hostIP: managed,
+    hostPort: managed,
+    name: unmanaged,
+    protocol: unmanaged,
+  }),
   readinessProbe: probe,
-  resizePolicy: theirs,
-  resources: theirs,
-  restartPolicy: ours,
-  restartPolicyRules: ours,
+  resizePolicy: unmanaged,
+  resources: unmanaged,
+  restartPolicy: managed,
+  restartPolicyRules: managed,
   securityContext,
   startupProbe: probe,
-  stdin: theirs,
-  stdinOnce: theirs,
-  terminationMessagePath: theirs,
-  terminationMessagePolicy: theirs,
-  tty: theirs,
-  volumeDevices: ours,
-  volumeMounts: only<V1VolumeMount>({
-    mountPath: ours,
-    mountPropagation: usually('None'),
-    name: ours,
-    readOnly: theirs,
-    recursiveReadOnly: theirs,
-    subPath: ours,
-    subPathExpr: ours,
+  stdin: unmanaged,
+  stdinOnce: unmanaged,
+  terminationMessagePath: unmanaged,
+  terminationMessagePolicy: unmanaged,
+  tty: unmanaged,
+  volumeDevices: managed,
+  volumeMounts: managedObject<V1VolumeMount>({
+    mountPath: managed,
+    mountPropagation: managedWithDefault('None'),
+    name: managed,
+    readOnly: unmanaged,
+    recursiveReadOnly: unmanaged,
+    subPath: managed,
+    subPathExpr: managed,
   }),
-  workingDir: ours,
+  workingDir: managed,
 });
 
-const volumes = only<V1Volume>({
-  awsElasticBlockStore: ours,
-  azureDisk: ours,
-  azureFile: ours,
-  cephfs: ours,
-  cinder: ours,
-  configMap: ours,
-  csi: ours,
-  downwardAPI: ours,
-  emptyDir: ours,
-  ephemeral: ours,
-  fc: ours,
-  flexVolume: ours,
-  flocker: ours,
-  gcePersistentDisk: ours,
-  gitRepo: ours,
-  glusterfs: ours,
-  hostPath: ours,
-  image: ours,
-  iscsi: ours,
-  name: ours,
-  nfs: ours,
-  persistentVolumeClaim: ours,
-  photonPersistentDisk: ours,
-  portworxVolume: ours,
-  projected: ours,
-  quobyte: ours,
-  rbd: ours,
-  scaleIO: ours,
-  secret: ours,
-  storageos: ours,
-  vsphereVolume: ours,
+const volumes = managedObject<V1Volume>({
+  awsElasticBlockStore: managed,
+  azureDisk: managed,
+  azureFile: managed,
+  cephfs: managed,
+  cinder: managed,
+  configMap: managed,
+  csi: managed,
+  downwardAPI: managed,
+  emptyDir: managed,
+  ephemeral: managed,
+  fc: managed,
+  flexVolume: managed,
+  flocker: managed,
+  gcePersistentDisk: managed,
+  gitRepo: managed,
+  glusterfs: managed,
+  hostPath: managed,
+  image: managed,
+  iscsi: managed,
+  name: managed,
+  nfs: managed,
+  persistentVolumeClaim: managed,
+  photonPersistentDisk: managed,
+  portworxVolume: managed,
+  projected: managed,
+  quobyte: managed,
+  rbd: managed,
+  scaleIO: managed,
+  secret: managed,
+  storageos: managed,
+  vsphereVolume: managed,
 });
 
-const podSpec = part<V1PodSpec>({
-  activeDeadlineSeconds: ours,
-  affinity: theirs,
-  automountServiceAccountToken: ours,
+const podSpec = alwaysPresent<V1PodSpec>({
+  activeDeadlineSeconds: managed,
+  affinity: unmanaged,
+  automountServiceAccountToken: managed,
   containers,
-  dnsConfig: part<V1PodDNSConfig>({ nameservers: ours, options: theirs, searches: ours }),
-  dnsPolicy: usually('ClusterFirst'),
-  enableServiceLinks: theirs,
-  ephemeralContainers: ours,
-  hostAliases: ours,
-  hostIPC: ours,
-  hostNetwork: ours,
-  hostPID: ours,
-  hostUsers: theirs,
-  hostname: ours,
-  hostnameOverride: ours,
-  imagePullSecrets: theirs,
+  dnsConfig: alwaysPresent<V1PodDNSConfig>({ nameservers: managed, options: unmanaged, searches: managed }),
+  dnsPolicy: managedWithDefault('ClusterFirst'),
+  enableServiceLinks: unmanaged,
+  ephemeralContainers: managed,
+  hostAliases: managed,
+  hostIPC: managed,
+  hostNetwork: managed,
+  hostPID: managed,
+  hostUsers: unmanaged,
+  hostname: managed,
+  hostnameOverride: managed,
+  imagePullSecrets: unmanaged,
   initContainers: containers,
-  nodeName: ours,
-  nodeSelector: theirs,
-  os: theirs,
-  overhead: theirs,
-  preemptionPolicy: theirs,
-  priority: theirs,
-  priorityClassName: theirs,
-  readinessGates: ours,
-  resourceClaims: theirs,
-  resources: theirs,
-  restartPolicy: usually('Always'),
-  runtimeClassName: theirs,
-  schedulerName: theirs,
-  schedulingGates: ours,
-  schedulingGroup: theirs,
-  securityContext: part<V1PodSecurityContext>({
-    appArmorProfile: theirs,
-    fsGroup: ours,
-    fsGroupChangePolicy: theirs,
-    runAsGroup: ours,
-    runAsNonRoot: theirs,
-    runAsUser: ours,
-    seLinuxChangePolicy: theirs,
-    seLinuxOptions: theirs,
-    seccompProfile: usually({ type: 'RuntimeDefault' }),
-    supplementalGroups: ours,
-    supplementalGroupsPolicy: theirs,
-    sysctls: ours,
-    windowsOptions: theirs,
+  nodeName: managed,
+  nodeSelector: unmanaged,
+  os: unmanaged,
+  overhead: unmanaged,
+  preemptionPolicy: unmanaged,
+  priority: unmanaged,
+  priorityClassName: unmanaged,
+  readinessGates: managed,
+  resourceClaims: unmanaged,
+  resources: unmanaged,
+  restartPolicy: managedWithDefault('Always'),
+  runtimeClassName: unmanaged,
+  schedulerName: unmanaged,
+  schedulingGates: managed,
+  schedulingGroup: unmanaged,
+  securityContext: alwaysPresent<V1PodSecurityContext>({
+    appArmorProfile: unmanaged,
+    fsGroup: managed,
+    fsGroupChangePolicy: unmanaged,
+    runAsGroup: managed,
+    runAsNonRoot: unmanaged,
+    runAsUser: managed,
+    seLinuxChangePolicy: unmanaged,
+    seLinuxOptions: unmanaged,
+    seccompProfile: managedWithDefault({ type: 'RuntimeDefault' }),
+    supplementalGroups: managed,
+    supplementalGroupsPolicy: unmanaged,
+    sysctls: managed,
+    windowsOptions: unmanaged,
   }),
-  serviceAccount: ours,
-  serviceAccountName: ours,
-  setHostnameAsFQDN: ours,
-  shareProcessNamespace: ours,
-  subdomain: ours,
-  terminationGracePeriodSeconds: theirs,
-  tolerations: theirs,
-  topologySpreadConstraints: theirs,
+  serviceAccount: managed,
+  serviceAccountName: managed,
+  setHostnameAsFQDN: managed,
+  shareProcessNamespace: managed,
+  subdomain: managed,
+  terminationGracePeriodSeconds: unmanaged,
+  tolerations: unmanaged,
+  topologySpreadConstraints: unmanaged,
   volumes,
 });
 
 /** Annotations are how a restart is asked for, and how other tools leave their marks. */
-const template = part<V1PodTemplateSpec>({ metadata: theirs, spec: podSpec });
+const template = alwaysPresent<V1PodTemplateSpec>({ metadata: unmanaged, spec: podSpec });
 
 /** Do not use `whole` for a strategy: the API server defaults the parameters that the operator omits. */
-const strategy = <T>(fields: Fields<T>): Whose => ({ discriminator: 'type', fields });
+const strategy = <T>(fields: Fields<T>): FieldPolicy => ({ discriminator: 'type', fields });
 
 /** By the kind of a child. What is not here has no field that others may write and that decides anything. */
-export const whoseSpec: Readonly<Record<string, Whose>> = {
-  PodDisruptionBudget: part<V1PodDisruptionBudgetSpec>({
-    maxUnavailable: ours,
-    minAvailable: ours,
-    selector: whole,
-    unhealthyPodEvictionPolicy: theirs,
+export const specFieldPoliciesByKind: Readonly<Record<string, FieldPolicy>> = {
+  PodDisruptionBudget: alwaysPresent<V1PodDisruptionBudgetSpec>({
+    maxUnavailable: managed,
+    minAvailable: managed,
+    selector: managedExactly,
+    unhealthyPodEvictionPolicy: unmanaged,
   }),
-  NetworkPolicy: part<V1NetworkPolicySpec>({
-    egress: ours,
-    ingress: whole,
-    podSelector: whole,
-    policyTypes: whole,
+  NetworkPolicy: alwaysPresent<V1NetworkPolicySpec>({
+    egress: managed,
+    ingress: managedExactly,
+    podSelector: managedExactly,
+    policyTypes: managedExactly,
   }),
-  Service: part<V1ServiceSpec>({
-    allocateLoadBalancerNodePorts: ours,
-    clusterIP: theirs,
-    clusterIPs: theirs,
-    externalIPs: ours,
-    externalName: ours,
-    externalTrafficPolicy: ours,
-    healthCheckNodePort: ours,
-    internalTrafficPolicy: usually('Cluster'),
-    ipFamilies: theirs,
-    ipFamilyPolicy: theirs,
-    loadBalancerClass: ours,
-    loadBalancerIP: ours,
-    loadBalancerSourceRanges: ours,
-    ports: only<V1ServicePort>({
-      appProtocol: theirs,
-      name: theirs,
-      nodePort: ours,
-      port: ours,
-      protocol: theirs,
-      targetPort: ours,
+  Service: alwaysPresent<V1ServiceSpec>({
+    allocateLoadBalancerNodePorts: managed,
+    clusterIP: unmanaged,
+    clusterIPs: unmanaged,
+    externalIPs: managed,
+    externalName: managed,
+    externalTrafficPolicy: managed,
+    healthCheckNodePort: managed,
+    internalTrafficPolicy: managedWithDefault('Cluster'),
+    ipFamilies: unmanaged,
+    ipFamilyPolicy: unmanaged,
+    loadBalancerClass: managed,
+    loadBalancerIP: managed,
+    loadBalancerSourceRanges: managed,
+    ports: managedObject<V1ServicePort>({
+      appProtocol: unmanaged,
+      name: unmanaged,
+      nodePort: managed,
+      port: managed,
+      protocol: unmanaged,
+      targetPort: managed,
     }),
-    publishNotReadyAddresses: ours,
-    selector: whole,
-    sessionAffinity: usually('None'),
-    sessionAffinityConfig: ours,
-    trafficDistribution: theirs,
-    type: usually('ClusterIP'),
+    publishNotReadyAddresses: managed,
+    selector: managedExactly,
+    sessionAffinity: managedWithDefault('None'),
+    sessionAffinityConfig: managed,
+    trafficDistribution: unmanaged,
+    type: managedWithDefault('ClusterIP'),
   }),
-  Deployment: part<V1DeploymentSpec>({
-    minReadySeconds: ours,
-    paused: ours,
-    progressDeadlineSeconds: theirs,
-    replicas: theirs,
-    revisionHistoryLimit: theirs,
-    selector: theirs, // cannot be changed
-    strategy: strategy<V1DeploymentStrategy>({ rollingUpdate: theirs, type: usually('RollingUpdate') }),
+  Deployment: alwaysPresent<V1DeploymentSpec>({
+    minReadySeconds: managed,
+    paused: managed,
+    progressDeadlineSeconds: unmanaged,
+    replicas: unmanaged,
+    revisionHistoryLimit: unmanaged,
+    selector: unmanaged, // cannot be changed
+    strategy: strategy<V1DeploymentStrategy>({ rollingUpdate: unmanaged, type: managedWithDefault('RollingUpdate') }),
     template,
   }),
-  StatefulSet: part<V1StatefulSetSpec>({
-    minReadySeconds: ours,
-    ordinals: ours,
-    persistentVolumeClaimRetentionPolicy: usually({ whenDeleted: 'Retain', whenScaled: 'Retain' }),
-    podManagementPolicy: theirs, // cannot be changed
-    replicas: theirs,
-    revisionHistoryLimit: theirs,
-    selector: theirs, // cannot be changed
-    serviceName: theirs, // cannot be changed
+  StatefulSet: alwaysPresent<V1StatefulSetSpec>({
+    minReadySeconds: managed,
+    ordinals: managed,
+    persistentVolumeClaimRetentionPolicy: managedWithDefault({ whenDeleted: 'Retain', whenScaled: 'Retain' }),
+    podManagementPolicy: unmanaged, // cannot be changed
+    replicas: unmanaged,
+    revisionHistoryLimit: unmanaged,
+    selector: unmanaged, // cannot be changed
+    serviceName: unmanaged, // cannot be changed
     template,
     updateStrategy: strategy<V1StatefulSetUpdateStrategy>({
-      rollingUpdate: { fields: { partition: usually(0) } },
-      type: usually('RollingUpdate'),
+      rollingUpdate: { fields: { partition: managedWithDefault(0) } },
+      type: managedWithDefault('RollingUpdate'),
     }),
-    volumeClaimTemplates: theirs, // cannot be changed
+    volumeClaimTemplates: unmanaged, // cannot be changed
   }),
-  DaemonSet: part<V1DaemonSetSpec>({
-    minReadySeconds: ours,
-    revisionHistoryLimit: theirs,
-    selector: theirs, // cannot be changed
+  DaemonSet: alwaysPresent<V1DaemonSetSpec>({
+    minReadySeconds: managed,
+    revisionHistoryLimit: unmanaged,
+    selector: unmanaged, // cannot be changed
     template,
-    updateStrategy: strategy<V1DaemonSetUpdateStrategy>({ rollingUpdate: theirs, type: usually('RollingUpdate') }),
+    updateStrategy: strategy<V1DaemonSetUpdateStrategy>({
+      rollingUpdate: unmanaged,
+      type: managedWithDefault('RollingUpdate'),
+    }),
   }),
 };

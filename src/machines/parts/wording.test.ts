@@ -1,70 +1,81 @@
 import { describe } from 'vitest';
 import { actionCause, snapshotMessages } from '../../../test/support/messages.ts';
-import { digest, live, mariadbSaying, marksOf, now, scopeWith } from '../../../test/support/scope.ts';
-import { Shell } from '../../../test/support/shell.ts';
+import {
+  digest,
+  buildLiveObject,
+  readyMariaDbWithStatus,
+  ownershipAnnotationsFor,
+  now,
+  createRenderContext,
+} from '../../../test/support/scope.ts';
+import { ShellScriptRunner } from '../../../test/support/shell.ts';
 import { Builtin, HTTPRoute, type KubeObject } from '../../kube/object.ts';
 import { Annotation } from '../engine/annotations.ts';
-import type { Certificates, CertificateView } from '../engine/certificates.ts';
-import type { Child } from '../engine/child.ts';
+import type { SecretCertificates, ParsedCertificate } from '../engine/certificates.ts';
+import type { ManagedResource } from '../engine/child.ts';
 import { rabbitmq } from '../rabbitmq.ts';
-import { brokerUser } from './access/broker-user.ts';
-import { applied } from './applied.ts';
-import { skipped } from './data/clean-up.ts';
-import { configFiles } from './data/config.ts';
-import { unlessOfCluster } from './data/copies.ts';
-import { trustedIdentity } from './data/database.ts';
-import { neverOlder } from './data/never-older.ts';
-import { refusedRelease } from './data/release.ts';
-import { roomAt } from './data/room.ts';
-import { databaseSecrets, generated, given, password } from './data/secret.ts';
-import { volumeOf } from './data/volume.ts';
-import { nodeLabel, nodePart } from './nodes/node-part.ts';
+import { rabbitmqUserCredential } from './access/broker-user.ts';
+import { serverSideAppliedResource } from './applied.ts';
+import { observeSkippedCleanup } from './data/clean-up.ts';
+import { configSecret } from './data/config.ts';
+import { rejectStandaloneOnClusterData } from './data/copies.ts';
+import { verifyDatabaseDataID } from './data/database.ts';
+import { preventDowngrade } from './data/never-older.ts';
+import { checkReleaseCompatibility } from './data/release.ts';
+import { diskSpaceProbeScript } from './data/room.ts';
+import { databasePasswordSecrets, generatedSecret, userSecret, passwordGenerator } from './data/secret.ts';
+import { singleReplicaVolume } from './data/volume.ts';
+import { nodeRoleLabel, privilegedNodeAgent } from './nodes/node-part.ts';
 import { exposureMethods } from './openstack/exposure.ts';
-import type { Blocked } from './pods/job.ts';
-import { issued } from './tls/issuer.ts';
-import { offerFor } from './tls/signer.ts';
+import type { BlockedResult } from './pods/job.ts';
+import { certManagerCertificate } from './tls/issuer.ts';
+import { buildCandidateCertificate } from './tls/signer.ts';
 
-type Given = NonNullable<Parameters<typeof scopeWith<object>>[0]>;
+type ScopeOptions = NonNullable<Parameters<typeof createRenderContext<object>>[0]>;
 
 /** A scope for any part. Each situation sets only the fields of the spec that its part reads. */
-const scope = (more: Given = {}) => scopeWith<never>(more as Parameters<typeof scopeWith<never>>[0]);
-const look = <Spec>(child: Child<Spec>, more: Given = {}) => child.look(scope(more));
+const scope = (overrides: ScopeOptions = {}) =>
+  createRenderContext<never>(overrides as Parameters<typeof createRenderContext<never>>[0]);
+const observe = <Spec>(resource: ManagedResource<Spec>, overrides: ScopeOptions = {}) =>
+  resource.observe(scope(overrides));
 
 describe('Secret', () => {
-  const keys = { password: password(32) };
+  const keys = { password: passwordGenerator(32) };
   const secret = (name: string) =>
-    live(Builtin.Secret, name, {
+    buildLiveObject(Builtin.Secret, name, {
       metadata: { creationTimestamp: new Date(now).toISOString() },
       digests: { password: digest('v1') },
     });
-  const user = given({ id: 'user', name: () => 'mine', key: 'password', field: 'own' });
-  const config = configFiles({ id: 'config', files: () => ({ 'a.conf': ['x'] }) });
+  const user = userSecret({ id: 'user', name: () => 'mine', key: 'password', field: 'own' });
+  const config = configSecret({ id: 'config', files: () => ({ 'a.conf': ['x'] }) });
   const editedConfig = (fields: object) => {
-    const { object } = look(config).due as { object: KubeObject };
+    const { object } = observe(config).action as { object: KubeObject };
     const annotations = { ...object.metadata.annotations, [Annotation.content]: digest('original') };
     const edited = { ...object, metadata: { ...object.metadata, annotations }, digests: {}, ...fields };
-    return actionCause(look(config, { objects: [edited] }));
+    return actionCause(observe(config, { objects: [edited] }));
   };
 
   snapshotMessages({
     'changed value': () => {
       const record = { digests: { 'pw/password': digest('v0') } };
       const edited = { ...secret('a-pw'), rewritten: '2026-01-01T00:00:00Z' };
-      return look(generated({ id: 'pw', keys }), { objects: [edited], record }).notes?.[0]?.message;
+      return observe(generatedSecret({ id: 'pw', keys }), { objects: [edited], checkpoint: record }).events?.[0]
+        ?.message;
     },
-    'lost and irreplaceable': () => look(generated({ id: 'pw', keys, irreplaceable: () => '<evidence>' })).message,
+    'lost and irreplaceable': () =>
+      observe(generatedSecret({ id: 'pw', keys, findDependentData: () => '<evidence>' })).message,
     'scheduled rotation': () => {
-      const child = generated({ id: 'pw', keys, rotate: { as: 'pw', everyHours: () => 1 } });
-      return actionCause(look(child, { objects: [secret('a-pw')], now: now + 3_600_000 }));
+      const resource = generatedSecret({ id: 'pw', keys, rotate: { target: 'pw', everyHours: () => 1 } });
+      return actionCause(observe(resource, { objects: [secret('a-pw')], now: now + 3_600_000 }));
     },
     'rotation of a password that the user provides': () =>
-      look(databaseSecrets()[1]!, {
+      observe(databasePasswordSecrets()[1]!, {
         spec: { database: { secretName: 'mine' } },
         annotations: { [Annotation.rotate]: 'db-password=1' },
         objects: [secret('a-db-password')],
-      }).notes?.[0]?.message,
-    'missing user Secret': () => look(user).message,
-    'unreadable user Secret': () => look(user, { unread: ['Secret/mine'] }).message,
+      }).events?.[0]?.message,
+    'missing user Secret': () => observe(user).message,
+    'unreadable user Secret': () => observe(user, { unreadable: ['Secret/mine'] }).message,
     'edited configuration': () => editedConfig({}),
     'edited, immutable configuration': () => editedConfig({ immutable: true }),
   });
@@ -72,72 +83,80 @@ describe('Secret', () => {
 
 describe('data', () => {
   const storage = () => ({ size: '10Gi' });
-  const volume = volumeOf({
+  const volume = singleReplicaVolume({
     id: 'data',
     component: 'server',
-    of: () => 'a',
+    statefulSetName: () => 'a',
     replicas: () => 1,
     storage,
-    isIdentity: true,
+    definesDataID: true,
   });
   const claim = (status: object = {}) =>
-    live(Builtin.PersistentVolumeClaim, 'data-a-0', {
-      metadata: { uid: 'new-uid', annotations: marksOf(Builtin.PersistentVolumeClaim, 'data-a-0') },
+    buildLiveObject(Builtin.PersistentVolumeClaim, 'data-a-0', {
+      metadata: { uid: 'new-uid', annotations: ownershipAnnotationsFor(Builtin.PersistentVolumeClaim, 'data-a-0') },
       spec: { resources: { requests: { storage: '10Gi' } } },
       status: { phase: 'Bound', ...status },
     });
   const conditions = [{ type: 'ControllerResizeError', status: 'True', message: '<CSI message>' }];
-  const replaced = { record: { dataID: 'old-uid' }, peers: { database: mariadbSaying({ dataID: 'new-uid' }) } };
+  const replaced = {
+    checkpoint: { dataID: 'old-uid' },
+    dependencies: { database: readyMariaDbWithStatus({ dataID: 'new-uid' }) },
+  };
   const df = 'echo "/dev/x 10485760 1 409600 1% /data"';
 
   snapshotMessages({
-    'replaced volume': () => look(volume, { ...replaced, objects: [claim()] }).message,
-    'replaced database': () => (trustedIdentity(scope(replaced)) as Blocked).blocked.message,
-    'failed resize': () => look(volume, { objects: [claim({ capacity: { storage: '5Gi' }, conditions })] }).message,
+    'replaced volume': () => observe(volume, { ...replaced, objects: [claim()] }).message,
+    'replaced database': () => (verifyDatabaseDataID(scope(replaced)) as BlockedResult).blocked.message,
+    'failed resize': () => observe(volume, { objects: [claim({ capacity: { storage: '5Gi' }, conditions })] }).message,
     'nearly full volume': () => {
-      const shell = new Shell({ df });
-      const { stdout } = shell.run(roomAt('/data'));
-      shell.end();
+      const shell = new ShellScriptRunner({ df });
+      const { stdout } = shell.run(diskSpaceProbeScript('/data'));
+      shell.dispose();
       return stdout;
     },
     'single server on the data of a cluster': () =>
-      unlessOfCluster(
-        scope({ kind: 'MariaDB', record: { volumes: { 'data-0': 'uid' } } }),
-        { id: 'data', of: () => 'a' },
+      rejectStandaloneOnClusterData(
+        scope({ kind: 'MariaDB', checkpoint: { volumes: { 'data-0': 'uid' } } }),
+        { id: 'data', statefulSetName: () => 'a' },
         'galeraEnabled: true',
       )?.unknown.message,
     'server older than its data': () => {
-      const workload = applied({
+      const workload = serverSideAppliedResource({
         id: 'server',
         type: Builtin.StatefulSet,
         suffix: '',
-        want: () => ({ object: live(Builtin.StatefulSet, 'a') }),
+        desired: () => ({ object: buildLiveObject(Builtin.StatefulSet, 'a') }),
       });
-      const child = neverOlder(workload, { image: () => 'mariadb:10.11' });
-      return look(child, {
+      const resource = preventDowngrade(workload, { image: () => 'mariadb:10.11' });
+      return observe(resource, {
         objects: [claim()],
-        record: { jobOutputs: { 'server-started': '11.4', 'server-claims': 'new-uid' } },
+        checkpoint: { jobOutputs: { 'server-started': '11.4', 'server-claims': 'new-uid' } },
       }).message;
     },
   });
 });
 
 describe('skipped clean-up', () => {
-  const message = (more: Given) =>
-    skipped(scope(more), { peer: 'database', made: 'db-create', what: '<result>' })?.message;
+  const message = (overrides: ScopeOptions) =>
+    observeSkippedCleanup(scope(overrides), {
+      dependency: 'database',
+      setupJobId: 'db-create',
+      messagePrefix: '<result>',
+    })?.message;
   const record = { jobs: { 'db-create': {} } };
 
   snapshotMessages({
     'nothing was created': () => message({}),
-    'terminating namespace': () => message({ record, namespaceTerminating: true }),
-    'deleted dependency': () => message({ record }),
-    'deleted configuration': () => message({ record, peers: { database: mariadbSaying({}) } }),
+    'terminating namespace': () => message({ checkpoint: record, namespaceTerminating: true }),
+    'deleted dependency': () => message({ checkpoint: record }),
+    'deleted configuration': () =>
+      message({ checkpoint: record, dependencies: { database: readyMariaDbWithStatus({}) } }),
   });
 });
 
 describe('rejected release', () => {
   const message = (release: string, image: string) =>
-    refusedRelease(scope({ spec: { image }, record: { release } }), image)?.blocked.message;
+    checkReleaseCompatibility(scope({ spec: { image }, checkpoint: { release } }), image)?.blocked.message;
 
   snapshotMessages({
     unknown: () => message('2025.1', 'keystone:2024.1'),
@@ -148,20 +167,23 @@ describe('rejected release', () => {
 });
 
 describe('disabled node component', () => {
-  const daemons = applied({
+  const daemonSet = serverSideAppliedResource({
     id: 'switch',
     type: Builtin.DaemonSet,
-    want: () => ({ object: live(Builtin.DaemonSet, 'a') }),
+    desired: () => ({ object: buildLiveObject(Builtin.DaemonSet, 'a') }),
   });
-  const part = nodePart(daemons, { what: '<component>', nodes: ({ name }) => nodeLabel('network', 'ns', name) });
+  const component = privilegedNodeAgent(daemonSet, {
+    displayName: '<component>',
+    nodeSelector: ({ name }) => nodeRoleLabel('network', 'ns', name),
+  });
   const message = (level?: string, name = 'a') => {
     const labels = level === undefined ? {} : { 'pod-security.kubernetes.io/enforce': level };
-    const objects = [live(Builtin.Namespace, 'ns', { metadata: { labels } })];
-    return look(part, { name, objects, settings: { allowPrivileged: true } }).message;
+    const objects = [buildLiveObject(Builtin.Namespace, 'ns', { metadata: { labels } })];
+    return observe(component, { name, objects, settings: { allowPrivileged: true } }).message;
   };
 
   snapshotMessages({
-    'without --allow-privileged': () => look(part).message,
+    'without --allow-privileged': () => observe(component).message,
     'namespace without a Pod Security level': () => message(),
     'namespace with another Pod Security level': () => message('baseline'),
     'node label too long': () => message('privileged', 'a'.repeat(61)),
@@ -170,44 +192,44 @@ describe('disabled node component', () => {
 
 describe('certificate', () => {
   const names = ['a-api.ns.svc'];
-  const ca: CertificateView = {
+  const ca: ParsedCertificate = {
     pem: 'ca',
     subject: 'CN=ca',
     issuer: 'CN=ca',
     subjectKeyID: undefined,
     authorityKeyID: undefined,
-    names: [],
+    dnsNames: [],
     notBefore: 0,
-    isAuthority: true,
+    isCA: true,
   };
-  const leaf = { ...ca, pem: 'leaf', subject: 'CN=leaf', names, isAuthority: false };
+  const leaf = { ...ca, pem: 'leaf', subject: 'CN=leaf', dnsNames: names, isCA: false };
   const issuerRef = { kind: 'ClusterIssuer', name: 'site' };
-  const fault = (tls: object, secret: string, content: Partial<Certificates>) => {
-    const certificates = { chain: [], authorities: [], hasKey: true, ...content };
-    const objects = [live(Builtin.Secret, secret, { certificates })];
-    return offerFor(scope({ spec: { tls }, objects }), names).fault?.message;
+  const fault = (tls: object, secret: string, content: Partial<SecretCertificates>) => {
+    const certificates = { chain: [], caCertificates: [], hasMatchingKey: true, ...content };
+    const objects = [buildLiveObject(Builtin.Secret, secret, { certificates })];
+    return buildCandidateCertificate(scope({ spec: { tls }, objects }), names).problem?.message;
   };
-  const caFault = (content: Partial<Certificates>) => fault({ caSecretName: 'mine' }, 'mine', content);
-  const issuedFault = (certificate: CertificateView, tls: object = {}) =>
+  const caFault = (content: Partial<SecretCertificates>) => fault({ caSecretName: 'mine' }, 'mine', content);
+  const issuedFault = (certificate: ParsedCertificate, tls: object = {}) =>
     fault({ issuerRef, ...tls }, 'a-issued-tls', { chain: [certificate] });
-  const request = issued(() => names);
+  const request = certManagerCertificate(() => names);
   const spec = { tls: { issuerRef } };
 
   snapshotMessages({
     'CA Secret without a certificate': () => caFault({}),
-    'CA Secret with the wrong key': () => caFault({ chain: [ca], hasKey: false }),
+    'CA Secret with the wrong key': () => caFault({ chain: [ca], hasMatchingKey: false }),
     'CA Secret with a leaf certificate': () => caFault({ chain: [leaf, ca] }),
     'expired CA': () => caFault({ chain: [{ ...ca, notAfter: now }] }),
-    'issued for other names': () => issuedFault({ ...leaf, names: ['example.org'] }),
+    'issued for other names': () => issuedFault({ ...leaf, dnsNames: ['example.org'] }),
     'issued without its CA': () => issuedFault(leaf),
     'issued by another CA than the one in caSecretName': () => issuedFault(leaf, { caSecretName: 'root' }),
     'not issued yet': () => {
-      const { object } = look(request, { spec }).due as { object: KubeObject };
-      return look(request, { spec, objects: [object] }).message;
+      const { object } = observe(request, { spec }).action as { object: KubeObject };
+      return observe(request, { spec, objects: [object] }).message;
     },
     'cert-manager not installed': () => {
       const base = scope({ spec });
-      return request.look({ ...base, lookup: { ...base.lookup, isServed: () => false } }).message;
+      return request.observe({ ...base, lookup: { ...base.lookup, isServed: () => false } }).message;
     },
   });
 });
@@ -217,7 +239,7 @@ describe('public endpoint', () => {
     exposureMethods.find(({ type }) => type.kind === object.kind)?.check(object, { gateway: parentRef })?.message;
   const parentRef = { name: 'public', namespace: 'gateways' };
   const route = (...conditions: readonly object[]) =>
-    live(HTTPRoute, 'c-nova', {
+    buildLiveObject(HTTPRoute, 'c-nova', {
       spec: { hostnames: ['example.org'], parentRefs: [parentRef] },
       status: { parents: [{ parentRef, conditions }] },
     });
@@ -229,9 +251,9 @@ describe('public endpoint', () => {
     'route with an unresolved backend': () =>
       check(route({ ...rejected, status: 'True' }, { ...rejected, type: 'ResolvedRefs' })),
     'route that is being updated': () => check(route({ ...rejected, observedGeneration: -1 })),
-    'Ingress without an address': () => check(live(Builtin.Ingress, 'c-nova', { spec: {} })),
+    'Ingress without an address': () => check(buildLiveObject(Builtin.Ingress, 'c-nova', { spec: {} })),
     'load balancer without an address': () =>
-      check(live(Builtin.Service, 'c-nova', { spec: { type: 'LoadBalancer' } })),
+      check(buildLiveObject(Builtin.Service, 'c-nova', { spec: { type: 'LoadBalancer' } })),
   });
 });
 
@@ -241,9 +263,9 @@ describe('least privilege', () => {
       const peer = () => ({
         kind: 'RabbitMQ',
         name: 'rabbitmq',
-        object: live(rabbitmq.type, 'rabbitmq', { spec: {} }),
+        object: buildLiveObject(rabbitmq.type, 'rabbitmq', { spec: {} }),
       });
-      return brokerUser().unless?.({ ...scope(), peer })?.message;
+      return rabbitmqUserCredential().blocker?.({ ...scope(), dependency: peer })?.message;
     },
   });
 });

@@ -1,7 +1,7 @@
 import type { KubeClient } from '../../kube/client.ts';
-import { resourceName, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
+import { qualifiedResourceName, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
 import { sleep, type Clock, type Random } from '../../kube/ports.ts';
-import type { Foreign } from '../../machines/engine/child.ts';
+import type { ExternalRef } from '../../machines/engine/child.ts';
 import { Reflector } from './reflector.ts';
 import { Store } from './store.ts';
 
@@ -9,22 +9,22 @@ import { Store } from './store.ts';
  * So many are watched, each on a connection of its own: for the resources of one namespace, and in all. The others are asked
  * for now and then.
  */
-const mostWatched = { forNamespace: 8, inAll: 100 } as const;
-const askedEveryMs = 10_000;
+const maxWatches = { perNamespace: 8, total: 100 } as const;
+const minPollIntervalMs = 10_000;
 /** Of all those together no more than ten are asked for in a second, as many for each namespace. */
-const pauseMs = 100;
+const pollSpacingMs = 100;
 
 /**
  * Objects of somebody else's, such as a user's Secret: each is known by its name, once for all resources that need it,
  * and for no longer than one does. Whoever names thousands of them takes no more connections than who names a few.
  */
-export class ForeignObjects {
-  readonly #options: ForeignOptions;
-  readonly #sights = new Map<string, Sight>();
+export class ExternalObjectCache {
+  readonly #options: ExternalObjectCacheOptions;
+  readonly #tracked = new Map<string, TrackedObject>();
   /** Resource → what it needs. */
-  readonly #needs = new Map<string, ReadonlySet<string>>();
+  readonly #namesByResource = new Map<string, ReadonlySet<string>>();
 
-  constructor(options: ForeignOptions) {
+  constructor(options: ExternalObjectCacheOptions) {
     this.#options = options;
   }
 
@@ -34,26 +34,26 @@ export class ForeignObjects {
   }
 
   storeOf(type: ResourceType, ref: ObjectRef): Store | undefined {
-    return this.#sights.get(nameOf(type, ref))?.store;
+    return this.#tracked.get(trackingKey(type, ref))?.store;
   }
 
   /** Whether it is known not to be there. */
-  isGone(type: ResourceType, ref: ObjectRef): boolean {
-    const sight = this.#sights.get(nameOf(type, ref));
-    return sight?.reflector.isSynced === true && sight.store.get(ref) === undefined;
+  isKnownMissing(type: ResourceType, ref: ObjectRef): boolean {
+    const tracked = this.#tracked.get(trackingKey(type, ref));
+    return tracked?.reflector.isSynced === true && tracked.store.get(ref) === undefined;
   }
 
   /** It was never looked for with success. */
-  isUnread(type: ResourceType, ref: ObjectRef): boolean {
-    return this.#sights.get(nameOf(type, ref))?.reflector.isSynced !== true;
+  isUnsynced(type: ResourceType, ref: ObjectRef): boolean {
+    return this.#tracked.get(trackingKey(type, ref))?.reflector.isSynced !== true;
   }
 
   get reflectors(): readonly Reflector[] {
-    return [...this.#sights.values()].map(({ reflector }) => reflector);
+    return [...this.#tracked.values()].map(({ reflector }) => reflector);
   }
 
   /** How many have a connection of their own. */
-  get watched(): number {
+  get watchCount(): number {
     return this.#count(({ isWatched }) => isWatched);
   }
 
@@ -62,60 +62,67 @@ export class ForeignObjects {
    * looked for, or after two seconds: what cannot be read is `isUnread`, and `onChange` is told when it was. True: some are
    * looked at only from now on.
    */
-  async lookFor(
+  async setWatches(
     key: string,
-    wanted: readonly Foreign[],
+    refs: readonly ExternalRef[],
     onChange: (key: string) => void,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const names = new Set(wanted.map(({ type, ref }) => nameOf(type, ref)));
-    for (const name of this.#needs.get(key) ?? []) if (!names.has(name)) this.#letGo(name, key);
-    if (names.size === 0) this.#needs.delete(key);
-    else this.#needs.set(key, names);
+    const names = new Set(refs.map(({ type, ref }) => trackingKey(type, ref)));
+    for (const name of this.#namesByResource.get(key) ?? []) if (!names.has(name)) this.#release(name, key);
+    if (names.size === 0) this.#namesByResource.delete(key);
+    else this.#namesByResource.set(key, names);
     // Only for what begins now: one that cannot be read must not hold up every look.
-    const begun: Sight[] = [];
-    for (const { type, ref } of wanted) {
-      const known = this.#sights.get(nameOf(type, ref));
-      const sight = known ?? this.#begin(type, ref, key.split('/')[1] ?? '', onChange);
-      sight.users.add(key);
-      if (known === undefined) begun.push(sight);
+    const started: TrackedObject[] = [];
+    for (const { type, ref } of refs) {
+      const existing = this.#tracked.get(trackingKey(type, ref));
+      const tracked = existing ?? this.#track(type, ref, key.split('/')[1] ?? '', onChange);
+      tracked.subscribers.add(key);
+      if (existing === undefined) started.push(tracked);
     }
-    if (begun.length === 0) return false;
-    const read = begun.map(({ reflector }) => reflector.synced);
-    await Promise.race([Promise.all(read), sleep(this.#options.clock, 2000, signal)]);
-    for (const { reflector, users } of begun)
-      if (!reflector.isSynced) void reflector.synced.then(() => users.forEach(onChange));
+    if (started.length === 0) return false;
+    const synced = started.map(({ reflector }) => reflector.synced);
+    await Promise.race([Promise.all(synced), sleep(this.#options.clock, 2000, signal)]);
+    for (const { reflector, subscribers } of started)
+      if (!reflector.isSynced) void reflector.synced.then(() => subscribers.forEach(onChange));
     return true;
   }
 
   /** Nothing is needed for `key` any more. */
-  forget(key: string): void {
-    for (const name of this.#needs.get(key) ?? []) this.#letGo(name, key);
-    this.#needs.delete(key);
+  removeWatches(key: string): void {
+    for (const name of this.#namesByResource.get(key) ?? []) this.#release(name, key);
+    this.#namesByResource.delete(key);
   }
 
   /** Looks at nothing any more; resolves when that is so. */
   async stop(): Promise<void> {
-    const running = [...this.#sights.values()].map((sight) => {
-      sight.controller.abort();
-      return sight.ended;
+    const running = [...this.#tracked.values()].map((tracked) => {
+      tracked.controller.abort();
+      return tracked.stopped;
     });
     await Promise.all(running);
   }
 
-  #letGo(name: string, key: string): void {
-    const sight = this.#sights.get(name);
-    if (sight === undefined || !sight.users.delete(key) || sight.users.size > 0) return;
-    sight.controller.abort();
-    this.#sights.delete(name);
+  #release(name: string, key: string): void {
+    const tracked = this.#tracked.get(name);
+    if (tracked === undefined || !tracked.subscribers.delete(key) || tracked.subscribers.size > 0) return;
+    tracked.controller.abort();
+    this.#tracked.delete(name);
   }
 
   /** `asker`: the namespace of the resource that needs it first. The object itself may lie in none, as a StorageClass does. */
-  #begin(type: ResourceType, ref: ObjectRef, asker: string, onChange: (key: string) => void): Sight {
-    const { client, clock, random, transform, onError, onWentBack } = this.#options;
+  #track(
+    type: ResourceType,
+    ref: ObjectRef,
+    requesterNamespace: string,
+    onChange: (key: string) => void,
+  ): TrackedObject {
+    const { client, clock, random, transform, onError, onVersionRegression } = this.#options;
     const { namespace } = ref;
-    const own = this.#count((sight) => sight.isWatched && sight.asker === asker);
-    const isWatched = this.watched < mostWatched.inAll && own < mostWatched.forNamespace;
+    const namespaceCount = this.#count(
+      (tracked) => tracked.isWatched && tracked.requesterNamespace === requesterNamespace,
+    );
+    const isWatched = this.watchCount < maxWatches.total && namespaceCount < maxWatches.perNamespace;
     const store = new Store({ transform: transform(type), onHandlerError: onError });
     const reflector = new Reflector({
       client,
@@ -124,55 +131,65 @@ export class ForeignObjects {
       store,
       type,
       onError,
-      onWentBack,
+      onVersionRegression,
       ...(namespace === undefined ? {} : { namespace }),
       fieldSelector: `metadata.name=${ref.name}`,
-      ...(isWatched ? {} : { listsEveryMs: () => this.#pause(asker) }),
+      ...(isWatched ? {} : { pollIntervalMs: () => this.#pollIntervalMs(requesterNamespace) }),
     });
     const controller = new AbortController();
-    const users = new Set<string>();
-    store.onChange(() => users.forEach(onChange));
-    const ended = reflector.start(controller.signal);
-    const sight: Sight = { store, reflector, controller, users, asker, isWatched, ended };
-    this.#sights.set(nameOf(type, ref), sight);
-    return sight;
+    const subscribers = new Set<string>();
+    store.onChange(() => subscribers.forEach(onChange));
+    const stopped = reflector.start(controller.signal);
+    const tracked: TrackedObject = {
+      store,
+      reflector,
+      controller,
+      subscribers,
+      requesterNamespace,
+      isWatched,
+      stopped,
+    };
+    this.#tracked.set(trackingKey(type, ref), tracked);
+    return tracked;
   }
 
   /** Whoever names thousands makes nobody wait but himself. */
-  #pause(asker: string): number {
-    const askers = [...this.#sights.values()].flatMap((sight) => (sight.isWatched ? [] : [sight.asker]));
-    const own = askers.filter((each) => each === asker).length;
-    return Math.max(askedEveryMs, pauseMs * own * new Set(askers).size);
+  #pollIntervalMs(requesterNamespace: string): number {
+    const pollingNamespaces = [...this.#tracked.values()].flatMap((tracked) =>
+      tracked.isWatched ? [] : [tracked.requesterNamespace],
+    );
+    const namespaceCount = pollingNamespaces.filter((each) => each === requesterNamespace).length;
+    return Math.max(minPollIntervalMs, pollSpacingMs * namespaceCount * new Set(pollingNamespaces).size);
   }
 
-  #count(isMeant: (sight: Sight) => boolean): number {
+  #count(predicate: (tracked: TrackedObject) => boolean): number {
     let count = 0;
-    for (const sight of this.#sights.values()) if (isMeant(sight)) count++;
+    for (const tracked of this.#tracked.values()) if (predicate(tracked)) count++;
     return count;
   }
 }
 
-export interface ForeignOptions {
+export interface ExternalObjectCacheOptions {
   readonly client: KubeClient;
   readonly clock: Clock;
   readonly random: Random;
   readonly transform: (type: ResourceType) => (object: KubeObject) => KubeObject;
   readonly onError: (error: unknown) => void;
-  readonly onWentBack: (why: string) => void;
+  readonly onVersionRegression: (reason: string) => void;
 }
 
-interface Sight {
+interface TrackedObject {
   readonly store: Store;
   readonly reflector: Reflector;
   readonly controller: AbortController;
   /** Resources that need it. */
-  readonly users: Set<string>;
-  readonly asker: string;
+  readonly subscribers: Set<string>;
+  readonly requesterNamespace: string;
   /** False: it is asked for now and then. */
   readonly isWatched: boolean;
-  readonly ended: Promise<void>;
+  readonly stopped: Promise<void>;
 }
 
-function nameOf(type: ResourceType, { namespace, name }: ObjectRef): string {
-  return `${resourceName(type)}/${namespace ?? ''}/${name}`;
+function trackingKey(type: ResourceType, { namespace, name }: ObjectRef): string {
+  return `${qualifiedResourceName(type)}/${namespace ?? ''}/${name}`;
 }

@@ -14,7 +14,7 @@ let errors: unknown[];
 let lists: ListOptions[];
 let watches: (WatchOptions & { at: number })[];
 let abort: AbortController;
-let wentBack: string[];
+let regressions: string[];
 
 beforeEach(() => {
   clock = new VirtualClock();
@@ -22,7 +22,7 @@ beforeEach(() => {
   errors = [];
   lists = [];
   watches = [];
-  wentBack = [];
+  regressions = [];
   abort = new AbortController();
 });
 
@@ -45,7 +45,7 @@ const added = (name: string, version: number): WatchEvent => ({ type: 'ADDED', o
 type WatchScript = (number | WatchEvent | Error | 'open')[];
 
 /** Answers the n-th call with the n-th entry of its script, and from then on with the last one. */
-function reflectorOf(
+function createReflector(
   listScript: (KubeList | Error)[],
   watchScript: WatchScript[],
   fraction = 0.5,
@@ -54,9 +54,9 @@ function reflectorOf(
   const client = {
     async list(_type: unknown, options: ListOptions) {
       lists.push(options);
-      const answer = listScript[Math.min(lists.length, listScript.length) - 1]!;
-      if (answer instanceof Error) throw answer;
-      return answer;
+      const response = listScript[Math.min(lists.length, listScript.length) - 1]!;
+      if (response instanceof Error) throw response;
+      return response;
     },
     async *watch(_type: unknown, options: WatchOptions) {
       watches.push({ ...options, at: clock.monotonic() });
@@ -79,16 +79,16 @@ function reflectorOf(
     namespace: 'ns',
     labelSelector: 'a=b',
     onError: (error) => errors.push(error),
-    onWentBack: (why) => wentBack.push(why),
+    onVersionRegression: (reason) => regressions.push(reason),
   });
 }
 
 const names = () => store.list().map((object) => object.metadata.name);
-const starts = () => watches.map((watch) => watch.at);
+const watchStartTimes = () => watches.map((watch) => watch.at);
 
 describe('Reflector', () => {
   it('lists page by page, is synced after the last, and watches on from the version of the list', async () => {
-    const reflector = reflectorOf(
+    const reflector = createReflector(
       [page(10, [pod('a', 1)], 'more'), page(10, [pod('b', 2)])],
       [[added('c', 11), 'open']],
     );
@@ -112,7 +112,7 @@ describe('Reflector', () => {
     { fraction: 0, seconds: 300 },
     { fraction: 0.999999, seconds: 600 },
   ])('asks the server to close after 5 to 10 minutes: $seconds s at $fraction', async ({ fraction, seconds }) => {
-    void reflectorOf([page(1)], [['open']], fraction).start(abort.signal);
+    void createReflector([page(1)], [['open']], fraction).start(abort.signal);
     await clock.advance(0);
     expect(watches[0]?.timeoutSeconds).toBe(seconds);
   });
@@ -120,7 +120,7 @@ describe('Reflector', () => {
   it('watches on from the last event or bookmark when the server closes, with one object for a list, without an error or a gap', async () => {
     const deleted: WatchEvent = { type: 'DELETED', object: pod('a', 12) };
     const closed: WatchScript = [added('a', 11), deleted, 5_000, { type: 'BOOKMARK', resourceVersion: '30' }];
-    const reflector = reflectorOf([page(10), page(30)], [closed, ['open']]);
+    const reflector = createReflector([page(10), page(30)], [closed, ['open']]);
     void reflector.start(abort.signal);
     await clock.advance(5_000);
 
@@ -135,7 +135,7 @@ describe('Reflector', () => {
 
   it('lists again when its version has expired, and says so', async () => {
     const expired = new ApiError('Expired', 'too old');
-    void reflectorOf([page(10, [pod('a', 1)]), page(50, [pod('b', 40)])], [[2_000, expired], ['open']]).start(
+    void createReflector([page(10, [pod('a', 1)]), page(50, [pod('b', 40)])], [[2_000, expired], ['open']]).start(
       abort.signal,
     );
     await clock.advance(2_000);
@@ -148,7 +148,7 @@ describe('Reflector', () => {
   it('knows that there is nothing of a type that the cluster may go without, until it comes', async () => {
     const unknown = new ApiError('NotFound', 'the server could not find the requested resource');
     const script = [page(10, [pod('a', 1)]), unknown, unknown, unknown, page(20, [pod('b', 20)])];
-    const reflector = reflectorOf(script, [[unknown], ['open']], 0.5, { ...Builtin.Pod, isOptional: true });
+    const reflector = createReflector(script, [[unknown], ['open']], 0.5, { ...Builtin.Pod, isOptional: true });
     void reflector.start(abort.signal);
     await clock.advance(1_000);
     expect([names(), reflector.isServed, reflector.isSynced]).toEqual([[], false, true]);
@@ -160,7 +160,7 @@ describe('Reflector', () => {
 
   it('begins the list anew when a page has expired', async () => {
     const expired = new ApiError('Expired', 'continue token too old');
-    const reflector = reflectorOf([page(10, [pod('a', 1)], 'more'), expired, page(20, [pod('b', 2)])], [['open']]);
+    const reflector = createReflector([page(10, [pod('a', 1)], 'more'), expired, page(20, [pod('b', 2)])], [['open']]);
     void reflector.start(abort.signal);
     await clock.advance(800);
     expect(lists[2]).not.toHaveProperty('continue');
@@ -170,7 +170,7 @@ describe('Reflector', () => {
 
   it('goes on through every kind of failure and reports each', async () => {
     const failures = [new ApiError('Network', 'reset'), new ApiError('Forbidden', 'no'), new TypeError('a bug')];
-    const reflector = reflectorOf([...failures, page(1, [pod('a', 1)])], [['open']]);
+    const reflector = createReflector([...failures, page(1, [pod('a', 1)])], [['open']]);
     void reflector.start(abort.signal);
     await clock.advance(10_000);
     expect(errors).toEqual(failures);
@@ -183,31 +183,31 @@ describe('Reflector, where etcd may have been put back to an earlier copy', () =
   it.each([
     { what: 'fails', script: [5_000, new ApiError('Network', 'reset')] satisfies WatchScript, at: 5_000 },
     { what: 'is silent', script: ['open'] satisfies WatchScript, at: 90_000 },
-  ])('lists anew after a watch that $what: one from a version to come would be silent for ever', async (given) => {
-    void reflectorOf([page(10, [pod('undone', 9)]), page(4, [pod('a', 3)])], [given.script, ['open']]).start(
+  ])('lists anew after a watch that $what: one from a version to come would be silent for ever', async (testCase) => {
+    void createReflector([page(10, [pod('undone', 9)]), page(4, [pod('a', 3)])], [testCase.script, ['open']]).start(
       abort.signal,
     );
-    await clock.advance(given.at);
+    await clock.advance(testCase.at);
     expect(names()).toEqual(['a']);
     expect(watches.map(({ resourceVersion }) => resourceVersion)).toEqual(['10', '4']);
-    expect(wentBack).toEqual([mentioning('pods', 4, 10)]);
+    expect(regressions).toEqual([mentioning('pods', 4, 10)]);
   });
 
   it('lists anew after a watch that was closed, when one object comes of an earlier version', async () => {
     const closed: WatchScript = [5_000, { type: 'BOOKMARK', resourceVersion: '30' }];
-    void reflectorOf([page(10, [pod('undone', 9)]), page(20), page(20, [pod('a', 3)])], [closed, ['open']]).start(
+    void createReflector([page(10, [pod('undone', 9)]), page(20), page(20, [pod('a', 3)])], [closed, ['open']]).start(
       abort.signal,
     );
     await clock.advance(5_000);
     expect(lists.map(({ limit }) => limit)).toEqual([100, 1, 200]);
     expect(names()).toEqual(['a']);
     expect(watches.at(-1)?.resourceVersion).toBe('20');
-    expect(wentBack).toEqual([mentioning('pods', 20, 30)]);
+    expect(regressions).toEqual([mentioning('pods', 20, 30)]);
   });
 
   it('lists what is in doubt at once, whatever it does, and tells when that is done', async () => {
     const refused = new ApiError('Network', 'refused');
-    const reflector = reflectorOf(
+    const reflector = createReflector(
       [page(10, [pod('undone', 9)]), refused, refused, refused, refused, refused, page(4, [pod('a', 3)])],
       [[refused], ['open']],
       1,
@@ -217,25 +217,25 @@ describe('Reflector, where etcd may have been put back to an earlier copy', () =
     await clock.advance(12_100);
     expect(lists).toHaveLength(5);
     let isDone = false;
-    void reflector.doubt().then(() => (isDone = true));
+    void reflector.invalidateAndRelist().then(() => (isDone = true));
     await clock.advance(0);
     expect([lists.length, isDone]).toEqual([6, false]);
     await clock.advance(800);
     expect([lists.length, isDone, names()]).toEqual([7, true, ['a']]);
-    void reflector.doubt();
+    void reflector.invalidateAndRelist();
     await clock.advance(0);
     expect([lists.length, watches.length]).toEqual([8, 3]);
     expect(errors).toHaveLength(6);
   });
 
   it('lets nobody wait for a list that will not come', async () => {
-    const reflector = reflectorOf([page(10), new ApiError('Network', 'refused')], [['open']]);
+    const reflector = createReflector([page(10), new ApiError('Network', 'refused')], [['open']]);
     void reflector.start(abort.signal);
     await clock.advance(0);
-    const [one, other] = [reflector.doubt(), reflector.relist(-1)];
+    const [one, other] = [reflector.invalidateAndRelist(), reflector.relist(-1)];
     await clock.advance(0);
     abort.abort();
-    await Promise.all([one, other, reflector.doubt()]);
+    await Promise.all([one, other, reflector.invalidateAndRelist()]);
     expect(names()).toEqual([]);
   });
 });
@@ -243,68 +243,68 @@ describe('Reflector, where etcd may have been put back to an earlier copy', () =
 describe('Reflector, back-off', () => {
   it('waits twice as long after each failure, up to 30 s, half of it at random', async () => {
     const refused = new ApiError('Network', 'refused');
-    void reflectorOf([page(1)], [[refused]], 1).start(abort.signal);
+    void createReflector([page(1)], [[refused]], 1).start(abort.signal);
     await clock.advance(120_000);
-    expect(starts().slice(0, 8)).toEqual([0, 800, 2_400, 5_600, 12_000, 24_800, 50_400, 80_400]);
+    expect(watchStartTimes().slice(0, 8)).toEqual([0, 800, 2_400, 5_600, 12_000, 24_800, 50_400, 80_400]);
   });
 
   it('takes the jitter from the random port', async () => {
-    void reflectorOf([page(1)], [[new ApiError('Network', 'refused')]], 0).start(abort.signal);
+    void createReflector([page(1)], [[new ApiError('Network', 'refused')]], 0).start(abort.signal);
     await clock.advance(1_200);
-    expect(starts()).toEqual([0, 400, 1_200]);
+    expect(watchStartTimes()).toEqual([0, 400, 1_200]);
   });
 
   it('does not storm a server that says one event and closes', async () => {
-    void reflectorOf([page(1)], [[added('a', 5)]], 1).start(abort.signal);
+    void createReflector([page(1)], [[added('a', 5)]], 1).start(abort.signal);
     await clock.advance(60_000);
-    expect(starts()).toEqual([0, 800, 2_400, 5_600, 12_000, 24_800, 50_400]);
+    expect(watchStartTimes()).toEqual([0, 800, 2_400, 5_600, 12_000, 24_800, 50_400]);
   });
 
   it('leaves no gap when a proxy cuts a working watch again and again', async () => {
-    void reflectorOf([page(1)], [[50_000, new ApiError('Network', 'cut')]], 1).start(abort.signal);
+    void createReflector([page(1)], [[50_000, new ApiError('Network', 'cut')]], 1).start(abort.signal);
     await clock.advance(200_000);
-    expect(starts()).toEqual([0, 50_000, 100_000, 150_000, 200_000]);
+    expect(watchStartTimes()).toEqual([0, 50_000, 100_000, 150_000, 200_000]);
   });
 
   it('starts from the shortest back-off again after a stable minute', async () => {
     const cut = new ApiError('Network', 'cut');
-    void reflectorOf([page(1)], [[cut], [cut], [cut], [60_000, cut], [cut], ['open']], 1).start(abort.signal);
+    void createReflector([page(1)], [[cut], [cut], [cut], [60_000, cut], [cut], ['open']], 1).start(abort.signal);
     await clock.advance(120_000);
-    expect(starts()).toEqual([0, 800, 2_400, 5_600, 65_600, 67_200]);
+    expect(watchStartTimes()).toEqual([0, 800, 2_400, 5_600, 65_600, 67_200]);
   });
 
   it('waits as long as the server asks', async () => {
     const busy = new ApiError('TooManyRequests', 'busy', { retryAfterMs: 7_000 });
-    void reflectorOf([page(1)], [[busy], ['open']]).start(abort.signal);
+    void createReflector([page(1)], [[busy], ['open']]).start(abort.signal);
     await clock.advance(30_000);
-    expect(starts()).toEqual([0, 7_000]);
+    expect(watchStartTimes()).toEqual([0, 7_000]);
   });
 });
 
 describe('Reflector, health', () => {
   it('reconnects when nothing is heard for 90 s, and says so', async () => {
-    const reflector = reflectorOf([page(1)], [[60_000, added('a', 5), 'open'], ['open']]);
+    const reflector = createReflector([page(1)], [[60_000, added('a', 5), 'open'], ['open']]);
     void reflector.start(abort.signal);
     await clock.advance(149_999);
     expect(watches).toHaveLength(1);
     expect(reflector.lastActivityMs()).toBe(89_999);
     await clock.advance(1);
-    expect(starts()).toEqual([0, 150_000]);
+    expect(watchStartTimes()).toEqual([0, 150_000]);
     expect(errors).toMatchObject([{ reason: 'Network', message: mentioning('pods', 90) }]);
   });
 
   it('ends at once when its signal aborts between the list and the watch', async () => {
-    const reflector = reflectorOf([page(1, [pod('a', 1)])], [['open']]);
+    const reflector = createReflector([page(1, [pod('a', 1)])], [['open']]);
     store.onChange(() => queueMicrotask(() => abort.abort()));
-    let hasEnded = false;
-    void reflector.start(abort.signal).then(() => (hasEnded = true));
+    let isStopped = false;
+    void reflector.start(abort.signal).then(() => (isStopped = true));
     await clock.advance(1000);
-    expect(hasEnded).toBe(true);
+    expect(isStopped).toBe(true);
   });
 
   it('is kept alive by bookmarks', async () => {
     const minute = [60_000, { type: 'BOOKMARK', resourceVersion: '9' } as const];
-    void reflectorOf([page(1)], [[...minute, ...minute, ...minute, ...minute]]).start(abort.signal);
+    void createReflector([page(1)], [[...minute, ...minute, ...minute, ...minute]]).start(abort.signal);
     await clock.advance(230_000);
     expect(watches).toHaveLength(1);
     expect(errors).toEqual([]);
@@ -312,7 +312,7 @@ describe('Reflector, health', () => {
 
   it('does not take its own attempts for signs of life', async () => {
     const refused = new ApiError('Network', 'refused');
-    const reflector = reflectorOf([page(1), refused], [[refused]]);
+    const reflector = createReflector([page(1), refused], [[refused]]);
     expect(reflector.lastActivityMs()).toBe(Infinity);
     void reflector.start(abort.signal);
     await clock.advance(100_000);
@@ -324,14 +324,14 @@ describe('Reflector, health', () => {
     { where: 'in a watch', script: ['open'] satisfies WatchScript, ms: 10 },
     { where: 'in its back-off', script: [new ApiError('Network', 'x')] satisfies WatchScript, ms: 10 },
   ])('ends soon after its signal aborts $where, without an error or another request', async ({ script, ms }) => {
-    const reflector = reflectorOf([page(1)], [script]);
-    let hasEnded = false;
-    void reflector.start(abort.signal).then(() => (hasEnded = true));
+    const reflector = createReflector([page(1)], [script]);
+    let isStopped = false;
+    void reflector.start(abort.signal).then(() => (isStopped = true));
     await clock.advance(ms);
     const before = errors.length;
     abort.abort();
     await clock.advance(0);
-    expect(hasEnded).toBe(true);
+    expect(isStopped).toBe(true);
     await clock.advance(100_000);
     expect([watches.length, errors.length]).toEqual([1, before]);
   });

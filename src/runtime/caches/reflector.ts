@@ -1,9 +1,9 @@
 import type { KubeClient, WatchEvent } from '../../kube/client.ts';
 import { ApiError, isApiError } from '../../kube/errors.ts';
-import { resourceName, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { qualifiedResourceName, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { sleep, type Clock, type Random } from '../../kube/ports.ts';
-import { PageSize } from './page-size.ts';
-import { isNewer, type Store } from './store.ts';
+import { AdaptivePageSize } from './page-size.ts';
+import { isNewerResourceVersion, type Store } from './store.ts';
 
 /**
  * Keeps a store equal to what the server has of one (type, selector).
@@ -23,16 +23,16 @@ export class Reflector<T extends KubeObject = KubeObject> {
   readonly #options: ReflectorOptions<T>;
   readonly #stats = { lists: 0, watches: 0, events: 0, errors: 0 };
   readonly #setSynced: () => void;
-  readonly #pages = new PageSize();
+  readonly #pages = new AdaptivePageSize();
   #isSynced = false;
   #isServed = true;
-  #hasEnded = false;
+  #isStopped = false;
   /** Where the next watch begins; undefined: list first. */
   #version: string | undefined;
   #lastActivity = -Infinity;
   #listedAt = -Infinity;
   /** Told when the next complete list is there, or there will be none. */
-  #waiting: (() => void)[] = [];
+  #listWaiters: (() => void)[] = [];
   /** Ends what is under way; then it is listed. */
   #interrupt = (): void => {};
 
@@ -67,61 +67,61 @@ export class Reflector<T extends KubeObject = KubeObject> {
    * Lists again, unless that was done within the last `youngMs`; resolves when it is done, or the signal has aborted.
    * A watch that has been silent may have missed anything. Stays pending if the signal aborts before the first list.
    */
-  async relist(youngMs: number): Promise<void> {
+  async relist(maxAgeMs: number): Promise<void> {
     await this.synced;
-    if (this.#options.clock.monotonic() - this.#listedAt <= youngMs) return;
-    await this.#anew();
+    if (this.#options.clock.monotonic() - this.#listedAt <= maxAgeMs) return;
+    await this.#forceRelist();
   }
 
   /** Lists again at once, and believes nothing of what it has; what was not listed yet is not waited for. */
-  async doubt(): Promise<void> {
-    this.#options.store.doubt();
-    const done = this.#anew();
+  async invalidateAndRelist(): Promise<void> {
+    this.#options.store.invalidate();
+    const done = this.#forceRelist();
     if (this.#isSynced) await done;
   }
 
-  #anew(): Promise<void> {
+  #forceRelist(): Promise<void> {
     this.#version = undefined;
     this.#interrupt();
     return new Promise((resolve) => {
-      if (this.#hasEnded) resolve();
-      else this.#waiting.push(resolve);
+      if (this.#isStopped) resolve();
+      else this.#listWaiters.push(resolve);
     });
   }
 
   /** Call once. Resolves when the signal has aborted and nothing more will be stored; never rejects. */
   async start(signal: AbortSignal): Promise<void> {
     const { clock, random, onError } = this.#options;
-    let delay = FIRST_DELAY_MS;
+    let delay = INITIAL_BACKOFF_MS;
     while (!signal.aborted) {
-      const turn = this.#beginTurn(signal);
+      const attempt = this.#beginAttempt(signal);
       const startedAt = clock.monotonic();
       const wasServed = this.#isServed;
-      const failure = await this.#listAndWatch(turn.signal).catch((error: unknown) => error);
-      if (!turn.signal.aborted) {
+      const failure = await this.#listAndWatch(attempt.signal).catch((error: unknown) => error);
+      if (!attempt.signal.aborted) {
         if (failure !== undefined) {
           this.#stats.errors++;
           // That the type is not known is told once, not at each look.
           if (wasServed || this.#isServed) onError(failure);
         }
-        const lasted = clock.monotonic() - startedAt;
-        if (lasted >= STABLE_MS) delay = FIRST_DELAY_MS;
+        const elapsedMs = clock.monotonic() - startedAt;
+        if (elapsedMs >= BACKOFF_RESET_MS) delay = INITIAL_BACKOFF_MS;
         // Attempts begin at least a delay apart. So a server that answers and fails at once is left alone
         // for longer and longer, while a watch that a proxy cuts every minute goes on without a gap.
-        const gap = delay * (0.5 + 0.5 * random.fraction()) - lasted;
-        const asked = isApiError(failure) ? (failure.retryAfterMs ?? 0) : 0;
-        await sleep(clock, Math.max(gap, asked), turn.signal);
+        const gap = delay * (0.5 + 0.5 * random.fraction()) - elapsedMs;
+        const retryAfterMs = isApiError(failure) ? (failure.retryAfterMs ?? 0) : 0;
+        await sleep(clock, Math.max(gap, retryAfterMs), attempt.signal);
       }
       // Who is told to list again does so at once, however long it would have waited.
-      delay = turn.signal.aborted ? FIRST_DELAY_MS : Math.min(delay * 2, LONGEST_DELAY_MS);
-      turn.end();
+      delay = attempt.signal.aborted ? INITIAL_BACKOFF_MS : Math.min(delay * 2, MAX_BACKOFF_MS);
+      attempt.end();
     }
-    this.#hasEnded = true;
-    this.#tellWaiting();
+    this.#isStopped = true;
+    this.#resolveListWaiters();
   }
 
   /** One list and watch, and the pause after it: a signal that aborts with the given one, or is interrupted. */
-  #beginTurn(signal: AbortSignal): { signal: AbortSignal; end: () => void } {
+  #beginAttempt(signal: AbortSignal): { signal: AbortSignal; end: () => void } {
     const controller = new AbortController();
     const abort = (): void => controller.abort();
     signal.addEventListener('abort', abort, { once: true });
@@ -130,68 +130,68 @@ export class Reflector<T extends KubeObject = KubeObject> {
   }
 
   async #listAndWatch(signal: AbortSignal): Promise<void> {
-    const { clock, listsEveryMs } = this.#options;
+    const { clock, pollIntervalMs } = this.#options;
     try {
-      if (listsEveryMs !== undefined) {
+      if (pollIntervalMs !== undefined) {
         await this.#list(signal);
-        await sleep(clock, listsEveryMs(), signal);
+        await sleep(clock, pollIntervalMs(), signal);
         return;
       }
       if (this.#version === undefined) await this.#list(signal);
-      else await this.#compare(this.#version, signal);
+      else await this.#relistIfRegressed(this.#version, signal);
       await this.#watch(signal);
     } catch (error) {
       // A server that is only busy is spared the list.
       if (!isApiError(error, 'TooManyRequests')) this.#version = undefined;
-      if (isApiError(error, 'Timeout')) this.#pages.failed();
+      if (isApiError(error, 'Timeout')) this.#pages.recordTimeout();
       if (isApiError(error, 'NotFound')) {
         // What it watched cannot be resumed, and a restart would not bring it back: the server has said what there is.
         this.#isServed = false;
-        this.#noteActivity();
-        if (this.type.isOptional === true) return this.#empty();
-        const why = `The API server does not serve the resource type ${resourceName(this.type)}`;
-        throw new ApiError('NotFound', why, { code: error.code, cause: error });
+        this.#recordActivity();
+        if (this.type.isOptional === true) return this.#markEmpty();
+        const reason = `The API server does not serve the resource type ${qualifiedResourceName(this.type)}`;
+        throw new ApiError('NotFound', reason, { code: error.code, cause: error });
       }
       throw error;
     }
   }
 
   /** One object is enough to tell which version the server has reached. */
-  async #compare(version: string, signal: AbortSignal): Promise<void> {
+  async #relistIfRegressed(version: string, signal: AbortSignal): Promise<void> {
     const { metadata } = await this.#options.client.list<T>(this.type, { ...this.#selection(), limit: 1, signal });
     signal.throwIfAborted();
-    this.#noteActivity();
-    if (isNewer(version, metadata.resourceVersion)) await this.#list(signal);
+    this.#recordActivity();
+    if (isNewerResourceVersion(version, metadata.resourceVersion)) await this.#list(signal);
   }
 
   async #list(signal: AbortSignal): Promise<void> {
-    const { client, store, onWentBack } = this.#options;
+    const { client, store, onVersionRegression } = this.#options;
     this.#stats.lists++;
     const listing = store.beginListing();
-    const each = (item: KubeObject): KubeObject | undefined => store.slim(item as T);
+    const each = (item: KubeObject): KubeObject | undefined => store.transform(item as T);
     for (let next: string | undefined; ;) {
       const from = next === undefined ? {} : { continue: next };
       const page = await client.list<T>(this.type, {
         ...this.#selection(),
         ...from,
         limit: this.#pages.limit,
-        each,
+        transformItem: each,
         signal,
       });
       signal.throwIfAborted();
-      this.#pages.read(page.items.length, page.bytes);
-      this.#noteActivity();
+      this.#pages.recordPage(page.items.length, page.bytes);
+      this.#recordActivity();
       const { resourceVersion } = page.metadata;
       for (const object of page.items) listing.add(object, resourceVersion);
       next = page.metadata.continue;
       if (next === undefined || next === '') {
-        const known = listing.end(resourceVersion);
+        const previousVersion = listing.end(resourceVersion);
         this.#version = resourceVersion;
         this.#isServed = true;
-        this.#listed();
-        if (known !== undefined) {
-          onWentBack?.(
-            `the list of ${resourceName(this.type)} has resourceVersion ${resourceVersion}, which is older than the previously observed ${known}`,
+        this.#markListed();
+        if (previousVersion !== undefined) {
+          onVersionRegression?.(
+            `the list of ${qualifiedResourceName(this.type)} has resourceVersion ${resourceVersion}, which is older than the previously observed ${previousVersion}`,
           );
         }
         return;
@@ -200,21 +200,21 @@ export class Reflector<T extends KubeObject = KubeObject> {
   }
 
   /** Of a type that is not served there are no objects, and that is all there is to know. */
-  #empty(): void {
+  #markEmpty(): void {
     const { store } = this.#options;
-    store.beginListing().end(store.newest);
-    this.#listed();
+    store.beginListing().end(store.latestVersion);
+    this.#markListed();
   }
 
-  #listed(): void {
+  #markListed(): void {
     this.#isSynced = true;
     this.#listedAt = this.#options.clock.monotonic();
     this.#setSynced();
-    this.#tellWaiting();
+    this.#resolveListWaiters();
   }
 
-  #tellWaiting(): void {
-    for (const resolve of this.#waiting.splice(0)) resolve();
+  #resolveListWaiters(): void {
+    for (const resolve of this.#listWaiters.splice(0)) resolve();
   }
 
   async #watch(signal: AbortSignal): Promise<void> {
@@ -231,25 +231,25 @@ export class Reflector<T extends KubeObject = KubeObject> {
       });
       for await (const event of events) {
         if (signal.aborted) return;
-        this.#noteActivity();
-        this.#take(event);
+        this.#recordActivity();
+        this.#applyEvent(event);
       }
-      if (watchdog.hasBitten()) {
+      if (watchdog.hasTimedOut()) {
         throw new ApiError(
           'Network',
-          `watch ${resourceName(this.type)}: no data received for ${IDLE_LIMIT_MS / 1000} s`,
+          `watch ${qualifiedResourceName(this.type)}: no data received for ${IDLE_LIMIT_MS / 1000} s`,
         );
       }
-      if (!signal.aborted) this.#noteActivity();
+      if (!signal.aborted) this.#recordActivity();
     } finally {
       watchdog.stop();
     }
   }
 
-  #take(event: WatchEvent<T>): void {
+  #applyEvent(event: WatchEvent<T>): void {
     const { store } = this.#options;
     if (event.type === 'BOOKMARK') {
-      store.progress(event.resourceVersion);
+      store.advanceWatchVersion(event.resourceVersion);
       this.#version = event.resourceVersion;
       return;
     }
@@ -262,7 +262,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
   /** A signal that aborts with the given one, and when nothing was heard for too long: the connection may be half dead. */
   #startWatchdog(signal: AbortSignal): {
     signal: AbortSignal;
-    hasBitten: () => boolean;
+    hasTimedOut: () => boolean;
     stop: () => void;
   } {
     const { clock } = this.#options;
@@ -271,18 +271,18 @@ export class Reflector<T extends KubeObject = KubeObject> {
     if (signal.aborted) abort();
     else signal.addEventListener('abort', abort, { once: true });
     const startedAt = clock.monotonic();
-    let hasBitten = false;
+    let hasTimedOut = false;
     // Looks now and then instead of being re-armed by each event: there can be thousands a second.
     const check = (): void => {
-      const silence = clock.monotonic() - Math.max(startedAt, this.#lastActivity);
-      hasBitten = silence >= IDLE_LIMIT_MS;
-      if (hasBitten) abort();
-      else cancel = clock.after(IDLE_LIMIT_MS - silence, check);
+      const idleMs = clock.monotonic() - Math.max(startedAt, this.#lastActivity);
+      hasTimedOut = idleMs >= IDLE_LIMIT_MS;
+      if (hasTimedOut) abort();
+      else cancel = clock.after(IDLE_LIMIT_MS - idleMs, check);
     };
     let cancel = clock.after(IDLE_LIMIT_MS, check);
     return {
       signal: controller.signal,
-      hasBitten: () => hasBitten,
+      hasTimedOut: () => hasTimedOut,
       stop: () => {
         cancel();
         signal.removeEventListener('abort', abort);
@@ -290,7 +290,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
     };
   }
 
-  #noteActivity(): void {
+  #recordActivity(): void {
     this.#lastActivity = this.#options.clock.monotonic();
   }
 
@@ -314,11 +314,11 @@ export interface ReflectorOptions<T extends KubeObject> {
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
   /** Nothing is watched: it is listed, and again after so long. */
-  readonly listsEveryMs?: () => number;
+  readonly pollIntervalMs?: () => number;
   /** Told of every failure; the reflector goes on by itself. */
   readonly onError: (error: unknown) => void;
   /** Told that the server has listed an earlier state than was known already; the list is in the store. */
-  readonly onWentBack?: (why: string) => void;
+  readonly onVersionRegression?: (reason: string) => void;
 }
 
 export interface ReflectorStats {
@@ -330,6 +330,6 @@ export interface ReflectorStats {
 
 /** Longer than the pause between two bookmarks, which is about a minute. */
 const IDLE_LIMIT_MS = 90_000;
-const FIRST_DELAY_MS = 800;
-const LONGEST_DELAY_MS = 30_000;
-const STABLE_MS = 60_000;
+const INITIAL_BACKOFF_MS = 800;
+const MAX_BACKOFF_MS = 30_000;
+const BACKOFF_RESET_MS = 60_000;

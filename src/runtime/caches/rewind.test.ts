@@ -5,8 +5,8 @@ import type { GetOptions, KubeClient } from '../../kube/client.ts';
 import { ApiError } from '../../kube/errors.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
-import { nothingIsUndone } from '../serving/checks.ts';
-import { comparing, Rewind } from './rewind.ts';
+import { etcdRestoreCheck } from '../serving/checks.ts';
+import { withVersionRegressionCheck, EtcdRestoreDetector } from './rewind.ts';
 
 const ref = { namespace: 'openstack', name: 'keystone' };
 
@@ -15,55 +15,59 @@ function secret(version: string): KubeObject {
 }
 
 describe('An answer of the API server', () => {
-  const answering = (version: string): KubeClient => {
-    const answer = async (): Promise<KubeObject> => secret(version);
+  const clientReturning = (version: string): KubeClient => {
+    const respond = async (): Promise<KubeObject> => secret(version);
     return {
-      get: answer,
-      create: answer,
-      apply: answer,
-      replace: answer,
-      mergePatch: answer,
+      get: respond,
+      create: respond,
+      apply: respond,
+      replace: respond,
+      mergePatch: respond,
     } as unknown as KubeClient;
   };
-  const told = async (known: string | undefined, answered: string, ask: (client: KubeClient) => Promise<unknown>) => {
-    const notices: string[] = [];
-    const client = comparing(
-      answering(answered),
-      () => (known === undefined ? undefined : secret(known)),
-      (why) => notices.push(why),
+  const regressionsFor = async (
+    cachedVersion: string | undefined,
+    responseVersion: string,
+    request: (client: KubeClient) => Promise<unknown>,
+  ) => {
+    const regressions: string[] = [];
+    const client = withVersionRegressionCheck(
+      clientReturning(responseVersion),
+      () => (cachedVersion === undefined ? undefined : secret(cachedVersion)),
+      (reason) => regressions.push(reason),
     );
-    await ask(client);
-    return notices;
+    await request(client);
+    return regressions;
   };
 
   it.each([
-    { verb: 'get', ask: (client: KubeClient) => client.get(Builtin.Secret, ref) },
-    { verb: 'create', ask: (client: KubeClient) => client.create(Builtin.Secret, secret('1')) },
-    { verb: 'apply', ask: (client: KubeClient) => client.apply(Builtin.Secret, secret('1')) },
-    { verb: 'replace', ask: (client: KubeClient) => client.replace(Builtin.Secret, secret('1')) },
-    { verb: 'mergePatch', ask: (client: KubeClient) => client.mergePatch(Builtin.Secret, ref, {}) },
-  ])('to $verb proves that etcd went back when it is older than what was known', async ({ ask }) => {
-    expect(await told('100', '99', ask)).toEqual([mentioning('secrets', 'openstack/keystone', 99, 100)]);
-    expect(await told('99', '100', ask)).toEqual([]);
-    expect(await told('99', '99', ask)).toEqual([]);
-    expect(await told(undefined, '99', ask)).toEqual([]);
+    { verb: 'get', request: (client: KubeClient) => client.get(Builtin.Secret, ref) },
+    { verb: 'create', request: (client: KubeClient) => client.create(Builtin.Secret, secret('1')) },
+    { verb: 'apply', request: (client: KubeClient) => client.apply(Builtin.Secret, secret('1')) },
+    { verb: 'replace', request: (client: KubeClient) => client.replace(Builtin.Secret, secret('1')) },
+    { verb: 'mergePatch', request: (client: KubeClient) => client.mergePatch(Builtin.Secret, ref, {}) },
+  ])('to $verb proves that etcd went back when it is older than what was known', async ({ request }) => {
+    expect(await regressionsFor('100', '99', request)).toEqual([mentioning('secrets', 'openstack/keystone', 99, 100)]);
+    expect(await regressionsFor('99', '100', request)).toEqual([]);
+    expect(await regressionsFor('99', '99', request)).toEqual([]);
+    expect(await regressionsFor(undefined, '99', request)).toEqual([]);
   });
 
   it('is compared with what was known when it was asked for, not when it came', async () => {
-    let known = '5';
+    let cachedVersion = '5';
     const slow = {
       get: async () => {
-        known = '9';
+        cachedVersion = '9';
         return secret('6');
       },
     } as unknown as KubeClient;
-    const notices: string[] = [];
-    await comparing(
+    const regressions: string[] = [];
+    await withVersionRegressionCheck(
       slow,
-      () => secret(known),
-      (why) => notices.push(why),
+      () => secret(cachedVersion),
+      (reason) => regressions.push(reason),
     ).get(Builtin.Secret, ref);
-    expect(notices).toEqual([]);
+    expect(regressions).toEqual([]);
   });
 });
 
@@ -71,28 +75,28 @@ describe('What is known, once etcd was put back', () => {
   let clock: VirtualClock;
   let lines: string[];
   let lists: number;
-  let mended: number;
-  let noticed: number;
+  let recoveries: number;
+  let detections: number;
   /** Of what proved it: the version in the API server's cache and in etcd, or an error. */
   let server: { cached: string; live: string | undefined } | ApiError;
   let abort: AbortController;
-  let rewind: Rewind;
-  const about = { type: Builtin.Secret, ref };
+  let detector: EtcdRestoreDetector;
+  const regression = { type: Builtin.Secret, ref };
 
   beforeEach(() => {
     clock = new VirtualClock();
-    [lines, lists, mended, noticed] = [[], 0, 0, 0];
+    [lines, lists, recoveries, detections] = [[], 0, 0, 0];
     server = { cached: '50', live: '50' };
     abort = new AbortController();
     const client = {
-      get: async (_type: unknown, _ref: unknown, { isCached }: GetOptions) => {
+      get: async (_type: unknown, _ref: unknown, { allowStale }: GetOptions) => {
         if (server instanceof ApiError) throw server;
-        const version = isCached === true ? server.cached : server.live;
+        const version = allowStale === true ? server.cached : server.live;
         if (version === undefined) throw new ApiError('NotFound', 'no such Secret');
         return secret(version);
       },
     } as unknown as KubeClient;
-    rewind = new Rewind({
+    detector = new EtcdRestoreDetector({
       client,
       clock,
       log: pino({ base: null, timestamp: false }, { write: (line: string) => void lines.push(line) }),
@@ -100,8 +104,8 @@ describe('What is known, once etcd was put back', () => {
       relist: async () => {
         lists += 1;
       },
-      onNoticed: () => (noticed += 1),
-      onMended: () => (mended += 1),
+      onDetected: () => (detections += 1),
+      onRecovered: () => (recoveries += 1),
     });
   });
 
@@ -111,58 +115,58 @@ describe('What is known, once etcd was put back', () => {
       .filter((line) => line.level === pino.levels.values[level]);
 
   it('is listed anew once, and may be acted on then', async () => {
-    expect(await rewind.settled()).toBe(true);
-    rewind.notice('first proof', about);
-    rewind.notice('another proof of the same', about);
-    let isSettled: boolean | undefined;
-    void rewind.settled().then((is) => (isSettled = is));
-    expect(rewind.problem).toContain('first proof');
-    expect(rewind.problem).not.toContain('kube-apiserver');
-    expect(nothingIsUndone({ rewind })()).toBe(rewind.problem);
+    expect(await detector.waitUntilConsistent()).toBe(true);
+    detector.reportRegression('first proof', regression);
+    detector.reportRegression('another proof of the same', regression);
+    let isConsistent: boolean | undefined;
+    void detector.waitUntilConsistent().then((result) => (isConsistent = result));
+    expect(detector.problem).toContain('first proof');
+    expect(detector.problem).not.toContain('kube-apiserver');
+    expect(etcdRestoreCheck({ restoreDetector: detector })()).toBe(detector.problem);
     await clock.advance(0);
-    expect([isSettled, lists, noticed, mended]).toEqual([true, 1, 1, 1]);
-    expect(rewind.problem).toBeUndefined();
+    expect([isConsistent, lists, detections, recoveries]).toEqual([true, 1, 1, 1]);
+    expect(detector.problem).toBeUndefined();
     expect(logged('warn')).toMatchObject([{ cause: 'first proof' }]);
   });
 
   it('is not acted on while the API server lists what was undone, and a person is told what to do', async () => {
     server = { cached: '90', live: '50' };
-    rewind.notice('the Lease is older', about);
-    let isSettled: boolean | undefined;
-    void rewind.settled().then((is) => (isSettled = is));
+    detector.reportRegression('the Lease is older', regression);
+    let isConsistent: boolean | undefined;
+    void detector.waitUntilConsistent().then((result) => (isConsistent = result));
     await clock.advance(600_000);
-    expect([isSettled, lists]).toEqual([undefined, 0]);
-    expect(rewind.problem).toContain('kube-apiserver');
-    expect(logged('error')).toMatchObject([{ msg: rewind.problem }]);
+    expect([isConsistent, lists]).toEqual([undefined, 0]);
+    expect(detector.problem).toContain('kube-apiserver');
+    expect(logged('error')).toMatchObject([{ msg: detector.problem }]);
     server = { cached: '51', live: '51' };
     await clock.advance(15_000);
-    expect([isSettled, lists, rewind.problem]).toEqual([true, 1, undefined]);
+    expect([isConsistent, lists, detector.problem]).toEqual([true, 1, undefined]);
   });
 
   it('waits for an API server that is being started anew', async () => {
     server = new ApiError('Network', 'refused');
-    rewind.notice('the Lease is older', about);
+    detector.reportRegression('the Lease is older', regression);
     await clock.advance(300_000);
     expect([lists, logged('error')]).toEqual([0, []]);
     server = { cached: '40', live: '50' };
     await clock.advance(1_000);
-    expect([lists, rewind.problem]).toEqual([1, undefined]);
+    expect([lists, detector.problem]).toEqual([1, undefined]);
   });
 
   it('tells those who wait that this process ends', async () => {
     server = new ApiError('Network', 'refused');
-    rewind.notice('the Lease is older', about);
-    const waiting = rewind.settled();
-    rewind.end();
+    detector.reportRegression('the Lease is older', regression);
+    const waiting = detector.waitUntilConsistent();
+    detector.stop();
     expect(await waiting).toBe(false);
-    expect(await rewind.settled()).toBe(false);
+    expect(await detector.waitUntilConsistent()).toBe(false);
   });
 
   it('can be undone a second time', async () => {
-    rewind.notice('once');
+    detector.reportRegression('once');
     await clock.advance(0);
-    rewind.notice('twice');
+    detector.reportRegression('twice');
     await clock.advance(0);
-    expect([lists, noticed, mended]).toEqual([2, 2, 2]);
+    expect([lists, detections, recoveries]).toEqual([2, 2, 2]);
   });
 });

@@ -1,15 +1,15 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { shared } from './sharing.ts';
+import { shareStructure } from './sharing.ts';
 
 /** Of so few keys and values that two have much in common. */
-const { text } = fc.letrec<{ text: string }>((again) => ({
+const { text } = fc.letrec<{ text: string }>((tie) => ({
   text: fc.oneof(
     { maxDepth: 3 },
     fc.constantFrom('null', '0', '"a"', '{}', '[]'),
-    fc.array(again('text'), { maxLength: 2 }).map((items) => `[${items.join()}]`),
+    fc.array(tie('text'), { maxLength: 2 }).map((items) => `[${items.join()}]`),
     fc
-      .array(fc.tuple(fc.constantFrom('a', 'b', '0', 'length', '__proto__'), again('text')), { maxLength: 3 })
+      .array(fc.tuple(fc.constantFrom('a', 'b', '0', 'length', '__proto__'), tie('text')), { maxLength: 3 })
       .map((fields) => `{${fields.map(([key, value]) => `"${key}":${value}`).join()}}`),
   ),
 }));
@@ -19,7 +19,7 @@ it('gives the same to the byte, whatever it shares with, and changes nothing', (
     fc.property(text, text, text, (...texts) => {
       const [value, first, second] = texts.map((each): unknown => JSON.parse(each));
       const before = JSON.stringify([value, value, first, second]);
-      expect(JSON.stringify([shared(value, first, second), value, first, second])).toBe(before);
+      expect(JSON.stringify([shareStructure(value, first, second), value, first, second])).toBe(before);
     }),
     { numRuns: 5000, examples: [['{"a":0,"b":0}', '{"b":0,"a":0}', '0']] },
   );
@@ -27,13 +27,13 @@ it('gives the same to the byte, whatever it shares with, and changes nothing', (
 
 it('takes each part from the first that has it', () => {
   const before = { spec: { replicas: 1 }, status: { ready: [false] } };
-  const neighbour = { spec: { replicas: 1 }, status: { ready: [true] } };
-  const made = shared({ name: 'm', ...structuredClone(neighbour) }, before, neighbour);
-  expect(made.spec).toBe(before.spec);
-  expect(made.status).toBe(neighbour.status);
+  const sibling = { spec: { replicas: 1 }, status: { ready: [true] } };
+  const result = shareStructure({ name: 'm', ...structuredClone(sibling) }, before, sibling);
+  expect(result.spec).toBe(before.spec);
+  expect(result.status).toBe(sibling.status);
 });
 
 it('looks no deeper than it is told', () => {
   const value = { a: { b: {} } };
-  expect(shared(value, structuredClone(value), undefined, 1).a).toBe(value.a);
+  expect(shareStructure(value, structuredClone(value), undefined, 1).a).toBe(value.a);
 });

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { mentions } from '../../../test/support/messages.ts';
 import { digest } from '../../../test/support/scope.ts';
-import { Builtin, resourceName, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { Builtin, qualifiedResourceName, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
-import { GROUP } from '../../machines/engine/resource.ts';
+import { API_GROUP } from '../../machines/engine/resource.ts';
 import { kinds } from '../../machines/index.ts';
-import { object } from '../../sandbox/test-world.ts';
-import { parse } from '../loop/world.ts';
-import { slimmer } from './slim.ts';
+import { buildObject } from '../../sandbox/test-world.ts';
+import { parseCustomResource } from '../loop/world.ts';
+import { cacheTransform } from './slim.ts';
 
-const slim = slimmer(digest);
+const transform = cacheTransform(digest);
 const large = 'x'.repeat(100_000);
 
 const container = {
@@ -28,8 +28,8 @@ const state = { waiting: { reason: 'r', message: 'm' }, terminated: { reason: 'r
 const containerStatuses = [{ name: 'c', image: 'i', imageID: 'i', containerID: 'c', state, lastState: state }];
 
 /** What somebody can write into an object of each type: all texts of its own. */
-const written: Readonly<Record<string, object>> = {
-  [resourceName(Builtin.Pod)]: {
+const fieldsByType: Readonly<Record<string, object>> = {
+  [qualifiedResourceName(Builtin.Pod)]: {
     spec: podSpec,
     status: {
       phase: 'p',
@@ -40,70 +40,72 @@ const written: Readonly<Record<string, object>> = {
       initContainerStatuses: containerStatuses,
     },
   },
-  [resourceName(Builtin.Secret)]: { type: 'Opaque', data: { password: 'YQ==', other: 'YQ==' } },
+  [qualifiedResourceName(Builtin.Secret)]: { type: 'Opaque', data: { password: 'YQ==', other: 'YQ==' } },
 };
-const ofResources = {
+const customResourceFields = {
   spec: { image: 'i', extraConfig: [{ file: 'f', section: 's', key: 'k', value: 'v' }], nova: { image: 'i' } },
   status: { state: 's', conditions, machine: { checkpoint: { jobs: { j: { k: 'v' } }, completed: { a: 'i' } } } },
 };
-const ofOthers = {
+const defaultFields = {
   spec: { storageClassName: 's', externalName: 'e', template: { spec: podSpec } },
   status: { conditions },
 };
 
 const types = [...Object.values(Builtin), ...kinds.map(({ type }) => type)];
 
-function objectOf(type: ResourceType): KubeObject {
+function sampleObject(type: ResourceType): KubeObject {
   const metadata = {
     labels: { [Label.managedBy]: MANAGED_BY, [Label.name]: 'x', theirs: 'x' },
     annotations: Object.fromEntries([...Object.values(Annotation), 'theirs'].map((name) => [name, 'x'])),
     finalizers: ['f'],
-    ownerReferences: [{ apiVersion: `${GROUP}/v1alpha1`, kind: 'Memcached', name: 'm', uid: 'u', controller: true }],
+    ownerReferences: [
+      { apiVersion: `${API_GROUP}/v1alpha1`, kind: 'Memcached', name: 'm', uid: 'u', controller: true },
+    ],
     managedFields: [{ manager: 'm' }],
   };
-  return object(type, 'o', {
+  return buildObject(type, 'o', {
     metadata,
-    ...(written[resourceName(type)] ?? (type.group === GROUP ? ofResources : ofOthers)),
+    ...(fieldsByType[qualifiedResourceName(type)] ?? (type.group === API_GROUP ? customResourceFields : defaultFields)),
   });
 }
 
 /** The API server itself gives these, or bounds them. */
-const given = new Set(['apiVersion', 'kind', 'metadata.name', 'metadata.namespace']);
+const serverBoundedPaths = new Set(['apiVersion', 'kind', 'metadata.name', 'metadata.namespace']);
 
 /** The same with each text large whose path is meant. */
-function inflated(value: unknown, isMeant: (path: string) => boolean, path = ''): unknown {
-  if (typeof value === 'string') return !given.has(path) && isMeant(path) ? value + large : value;
-  if (Array.isArray(value)) return value.map((item, index) => inflated(item, isMeant, `${path}.${index}`));
+function inflateStrings(value: unknown, shouldInflate: (path: string) => boolean, path = ''): unknown {
+  if (typeof value === 'string') return !serverBoundedPaths.has(path) && shouldInflate(path) ? value + large : value;
+  if (Array.isArray(value)) return value.map((item, index) => inflateStrings(item, shouldInflate, `${path}.${index}`));
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
     Object.entries(value).map(([name, item]) => [
       name,
-      inflated(item, isMeant, path === '' ? name : `${path}.${name}`),
+      inflateStrings(item, shouldInflate, path === '' ? name : `${path}.${name}`),
     ]),
   );
 }
 
-function textsIn(value: KubeObject): string[] {
+function stringPaths(value: KubeObject): string[] {
   const paths: string[] = [];
-  inflated(value, (path) => paths.push(path) < 0);
+  inflateStrings(value, (path) => paths.push(path) < 0);
   return paths;
 }
 
-const sizeOf = (type: ResourceType, isMeant: (path: string) => boolean): number =>
-  JSON.stringify(slim(type)(inflated(objectOf(type), isMeant) as KubeObject)).length;
+const cachedSize = (type: ResourceType, shouldInflate: (path: string) => boolean): number =>
+  JSON.stringify(transform(type)(inflateStrings(sampleObject(type), shouldInflate) as KubeObject)).length;
 
 describe('of an object whose texts are large, the cache keeps little', () => {
   it.each(types.map((type) => [type.kind, type] as const))('%s, whichever text it is', (_, type) => {
-    const isSpec = (path: string): boolean => type.group === GROUP && path.startsWith('spec.');
-    const kept = textsIn(objectOf(type))
+    const isSpec = (path: string): boolean => type.group === API_GROUP && path.startsWith('spec.');
+    const sizes = stringPaths(sampleObject(type))
       // A spec of ours is read as far as its definition lets it be written; its sum is below.
       .filter((path) => !isSpec(path))
-      .map((path) => [path, sizeOf(type, (each) => each === path)] as const);
-    expect(kept.filter(([, size]) => size > 20_000)).toEqual([]);
+      .map((path) => [path, cachedSize(type, (each) => each === path)] as const);
+    expect(sizes.filter(([, size]) => size > 20_000)).toEqual([]);
   });
 
   it.each(types.map((type) => [type.kind, type] as const))('%s, though it is all of them', (_, type) => {
-    expect(sizeOf(type, () => true)).toBeLessThan(30_000);
+    expect(cachedSize(type, () => true)).toBeLessThan(30_000);
   });
 });
 
@@ -111,13 +113,13 @@ describe('a resource whose spec is larger than any that is read', () => {
   const glance = kinds.find(({ declaration }) => declaration.kind === 'Glance')!;
   const values = Array.from({ length: 16 }, () => 'x'.repeat(1024));
   const extraConfig = Array.from({ length: 64 }, () => ({ file: 'f', section: 's', key: 'k', values }));
-  const kept = slim(glance.type)(object(glance.type, 'g', { spec: { image: 'own', extraConfig } }));
+  const cached = transform(glance.type)(buildObject(glance.type, 'g', { spec: { image: 'own', extraConfig } }));
 
   it('says so, and what to take out', () => {
-    expect(parse(glance, kept)).toMatch(mentions('spec', 1031, 128, 'extraConfig'));
+    expect(parseCustomResource(glance, cached)).toMatch(mentions('spec', 1031, 128, 'extraConfig'));
   });
 
   it('has its other fields, for the resources that use it', () => {
-    expect(kept['spec']).toEqual({ image: 'own' });
+    expect(cached['spec']).toEqual({ image: 'own' });
   });
 });

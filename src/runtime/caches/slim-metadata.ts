@@ -3,16 +3,16 @@ import type { KubeObject, ObjectMeta } from '../../kube/object.ts';
 import {
   Annotation,
   FINALIZER,
-  ForeignLabel,
-  keptByOthers,
+  KubernetesLabel,
+  pruneProtectionAnnotations,
   Label,
-  OTHER_FINALIZERS,
+  OMITTED_FINALIZERS_MARKER,
 } from '../../machines/engine/annotations.ts';
 
-const labels = new Set<string>([...Object.values(Label), ...Object.values(ForeignLabel)]);
-const annotations = new Set<string>([...Object.values(Annotation), ...Object.keys(keptByOthers)]);
+const knownLabels = new Set<string>([...Object.values(Label), ...Object.values(KubernetesLabel)]);
+const knownAnnotations = new Set<string>([...Object.values(Annotation), ...Object.keys(pruneProtectionAnnotations)]);
 /** What a person writes there once to ask for something, and the status repeats. */
-const nonces = new Set<string>([
+const requestAnnotations = new Set<string>([
   Annotation.reconcileAt,
   Annotation.retry,
   Annotation.retriedFor,
@@ -20,22 +20,22 @@ const nonces = new Set<string>([
   Annotation.rotatedFor,
   Annotation.acceptData,
 ]);
-const readFinalizers = new Set([FINALIZER, 'orphan', 'foregroundDeletion']);
-const longestNonce = 256;
+const knownFinalizers = new Set([FINALIZER, 'orphan', 'foregroundDeletion']);
+const maxRequestLength = 256;
 /** Of a record or a list of adoptions, and of all that is kept of one object; ours are a tenth of it. */
-const longestText = 16_384;
+const maxAnnotationsLength = 16_384;
 /** Of all labels that are read together. */
-const longestLabels = 2_048;
+const maxLabelsLength = 2_048;
 /** Of a name with its group: no object has a longer one. */
-const longestName = 317;
-const mostOwners = 8;
-const mostFinalizers = 32;
+const maxNameLength = 317;
+const maxOwners = 8;
+const maxFinalizers = 32;
 
 /**
  * The metadata that somebody here reads: whatever else others write there costs no memory. An annotation that is too long
  * to be one of ours keeps its beginning and a digest, so that another one is still another.
  */
-export function slimMetadata<T extends KubeObject>(object: T): T {
+export function trimMetadata<T extends KubeObject>(object: T): T {
   const { name, namespace, uid, resourceVersion, generation, creationTimestamp, deletionTimestamp } = object.metadata;
   const all: { [Field in keyof ObjectMeta]: ObjectMeta[Field] | undefined } = {
     name,
@@ -45,60 +45,64 @@ export function slimMetadata<T extends KubeObject>(object: T): T {
     generation,
     creationTimestamp,
     deletionTimestamp,
-    labels: only(labels, object.metadata.labels, longestLabels),
-    annotations: only(annotations, object.metadata.annotations, longestText),
-    finalizers: finalizersOf(object.metadata),
-    ownerReferences: ownersOf(object.metadata),
+    labels: pickBounded(knownLabels, object.metadata.labels, maxLabelsLength),
+    annotations: pickBounded(knownAnnotations, object.metadata.annotations, maxAnnotationsLength),
+    finalizers: trimFinalizers(object.metadata),
+    ownerReferences: trimOwnerReferences(object.metadata),
   };
   const metadata = Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
   return { ...object, metadata: metadata as unknown as ObjectMeta };
 }
 
-function only(
+function pickBounded(
   known: ReadonlySet<string>,
-  there: Readonly<Record<string, string>> | undefined,
-  longest: number,
+  entries: Readonly<Record<string, string>> | undefined,
+  maxLength: number,
 ): Record<string, string> | undefined {
-  if (there === undefined) return undefined;
+  if (entries === undefined) return undefined;
   const kept: Record<string, string> = {};
-  let room = longest;
+  let remainingLength = maxLength;
   for (const name of known) {
-    const value = there[name];
+    const value = entries[name];
     if (value === undefined) continue;
-    const short = inShort(value, Math.min(room, nonces.has(name) ? longestNonce : longest));
-    room = Math.max(0, room - short.length);
-    kept[name] = short;
+    const truncated = truncateWithDigest(
+      value,
+      Math.min(remainingLength, requestAnnotations.has(name) ? maxRequestLength : maxLength),
+    );
+    remainingLength = Math.max(0, remainingLength - truncated.length);
+    kept[name] = truncated;
   }
   return kept;
 }
 
 /** A name as it is; of what is no name, because it is too long for one, its beginning and a digest. */
-export function nameOf(text: string): string {
-  return inShort(text, longestName);
+export function truncateName(text: string): string {
+  return truncateWithDigest(text, maxNameLength);
 }
 
-function inShort(value: string, longest: number): string {
-  if (value.length <= longest) return value;
+function truncateWithDigest(value: string, maxLength: number): string {
+  if (value.length <= maxLength) return value;
   // A copy: a part of a text keeps the whole of it in memory.
-  const beginning = Buffer.from(value.slice(0, longest / 2)).toString();
-  return `${beginning}…${createHash('sha256').update(value).digest('hex')}`;
+  const prefix = Buffer.from(value.slice(0, maxLength / 2)).toString();
+  return `${prefix}…${createHash('sha256').update(value).digest('hex')}`;
 }
 
-function finalizersOf({ finalizers }: ObjectMeta): string[] | undefined {
+function trimFinalizers({ finalizers }: ObjectMeta): string[] | undefined {
   if (finalizers === undefined) return undefined;
-  if (finalizers.length <= mostFinalizers && finalizers.every(({ length }) => length <= longestName)) return finalizers;
-  return [...finalizers.filter((name) => readFinalizers.has(name)), OTHER_FINALIZERS];
+  if (finalizers.length <= maxFinalizers && finalizers.every(({ length }) => length <= maxNameLength))
+    return finalizers;
+  return [...finalizers.filter((name) => knownFinalizers.has(name)), OMITTED_FINALIZERS_MARKER];
 }
 
 /** The one that controls it is never left out. The API server bounds none of their texts. */
-function ownersOf({ ownerReferences: all }: ObjectMeta): ObjectMeta['ownerReferences'] {
+function trimOwnerReferences({ ownerReferences: all }: ObjectMeta): ObjectMeta['ownerReferences'] {
   const controlling = all?.filter(({ controller }) => controller === true) ?? [];
-  const kept = all === undefined || all.length <= mostOwners ? all : [...new Set([...controlling, ...all])];
-  return kept?.slice(0, mostOwners).map((owner) => ({
+  const kept = all === undefined || all.length <= maxOwners ? all : [...new Set([...controlling, ...all])];
+  return kept?.slice(0, maxOwners).map((owner) => ({
     ...owner,
-    apiVersion: nameOf(owner.apiVersion),
-    kind: nameOf(owner.kind),
-    name: nameOf(owner.name),
-    uid: nameOf(owner.uid),
+    apiVersion: truncateName(owner.apiVersion),
+    kind: truncateName(owner.kind),
+    name: truncateName(owner.name),
+    uid: truncateName(owner.uid),
   }));
 }

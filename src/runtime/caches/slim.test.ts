@@ -4,20 +4,20 @@ import { Builtin, type KubeObject } from '../../kube/object.ts';
 import {
   Annotation,
   FINALIZER,
-  ForeignLabel,
+  KubernetesLabel,
   Label,
   MANAGED_BY,
-  OTHER_FINALIZERS,
+  OMITTED_FINALIZERS_MARKER,
 } from '../../machines/engine/annotations.ts';
-import { digestIn } from '../../machines/engine/digest.ts';
-import { proofOf } from '../../machines/engine/proof.ts';
-import { GROUP } from '../../machines/engine/resource.ts';
-import type { SecretView } from '../../machines/engine/scope.ts';
-import { deployment, job, object } from '../../sandbox/test-world.ts';
-import { mayBeOurs, slimmer, type PodView } from './slim.ts';
+import { namespacedDigest } from '../../machines/engine/digest.ts';
+import { ownershipSignature } from '../../machines/engine/proof.ts';
+import { API_GROUP } from '../../machines/engine/resource.ts';
+import type { CachedSecret } from '../../machines/engine/scope.ts';
+import { buildDeployment, buildJob, buildObject } from '../../sandbox/test-world.ts';
+import { possiblyOwnedFilter, cacheTransform, type PodView } from './slim.ts';
 
-const slim = slimmer(digest);
-const here = digestIn(digest, 'default');
+const transform = cacheTransform(digest);
+const digestInDefault = namespacedDigest(digest, 'default');
 const value = Buffer.from('hunter2hunter2').toString('base64');
 
 describe('what the cache keeps', () => {
@@ -25,13 +25,13 @@ describe('what the cache keeps', () => {
     const toJSON = (): never => {
       throw new RangeError('too deep');
     };
-    const kept = slim(Builtin.Service)({ ...object(Builtin.Service, 's', {}), spec: { toJSON } });
-    expect(Object.keys(kept)).toEqual(['apiVersion', 'kind', 'metadata', 'unreadBytes']);
+    const cached = transform(Builtin.Service)({ ...buildObject(Builtin.Service, 's', {}), spec: { toJSON } });
+    expect(Object.keys(cached)).toEqual(['apiVersion', 'kind', 'metadata', 'unreadBytes']);
   });
 
   it('of a Secret is a digest for each key, and nowhere its data', () => {
     const lastApplied = JSON.stringify({ data: { password: value } });
-    const secret = object(Builtin.Secret, 's', {
+    const secret = buildObject(Builtin.Secret, 's', {
       type: 'Opaque',
       data: { password: value, empty: '' },
       stringData: { plain: 'hunter2hunter2' },
@@ -42,16 +42,16 @@ describe('what the cache keeps', () => {
         managedFields: [{ manager: 'm' }],
       },
     });
-    const kept = slim(Builtin.Secret)(secret) as SecretView;
-    expect(kept.digests).toEqual({ password: here(value), empty: here('') });
-    expect(kept.metadata).toEqual({
+    const cached = transform(Builtin.Secret)(secret) as CachedSecret;
+    expect(cached.digests).toEqual({ password: digestInDefault(value), empty: digestInDefault('') });
+    expect(cached.metadata).toEqual({
       name: 's',
       namespace: 'default',
       uid: 'u',
       labels: { [Label.instance]: 'b' },
       annotations: { [Annotation.record]: '{}' },
     });
-    const text = JSON.stringify(kept);
+    const text = JSON.stringify(cached);
     for (const secretText of [value, 'hunter2', 'stringData', 'managedFields']) expect(text).not.toContain(secretText);
   });
 
@@ -69,22 +69,23 @@ describe('what the cache keeps', () => {
         'tls.key': 'no key',
       }).map(([key, text]) => [key, btoa(text)]),
     );
-    const kept = (labels: Record<string, string>) =>
-      (slim(Builtin.Secret)(object(Builtin.Secret, 's', { data, metadata: { labels } })) as SecretView).unfit;
-    expect(kept({})).toEqual(['1', 'end', 'two', 'nul', 'empty', 'tls.key']);
-    expect(kept({ [Label.managedBy]: MANAGED_BY })).toBeUndefined();
+    const invalidKeys = (labels: Record<string, string>) =>
+      (transform(Builtin.Secret)(buildObject(Builtin.Secret, 's', { data, metadata: { labels } })) as CachedSecret)
+        .invalidKeys;
+    expect(invalidKeys({})).toEqual(['1', 'end', 'two', 'nul', 'empty', 'tls.key']);
+    expect(invalidKeys({ [Label.managedBy]: MANAGED_BY })).toBeUndefined();
   });
 
   it('of a Secret without data are no digests', () => {
-    expect((slim(Builtin.Secret)(object(Builtin.Secret, 's')) as SecretView).digests).toEqual({});
+    expect((transform(Builtin.Secret)(buildObject(Builtin.Secret, 's')) as CachedSecret).digests).toEqual({});
   });
 
   it('of a Pod is how it does, where, and which Secrets it reads, not its spec', () => {
-    const pod = object(Builtin.Pod, 'p', {
+    const pod = buildObject(Builtin.Pod, 'p', {
       metadata: {
         uid: 'u',
         resourceVersion: '5',
-        labels: { [ForeignLabel.revision]: 'b' },
+        labels: { [KubernetesLabel.revision]: 'b' },
         annotations: { big: 'x'.repeat(1000) },
         deletionTimestamp: 't',
       },
@@ -108,8 +109,8 @@ describe('what the cache keeps', () => {
         containerStatuses: [{ name: 'c', image: 'sha256:0', state: { running: {} } }],
       },
     });
-    const kept = slim(Builtin.Pod)(pod) as PodView;
-    expect(kept).toEqual({
+    const cached = transform(Builtin.Pod)(pod) as PodView;
+    expect(cached).toEqual({
       apiVersion: 'v1',
       kind: 'Pod',
       metadata: {
@@ -117,7 +118,7 @@ describe('what the cache keeps', () => {
         namespace: 'default',
         uid: 'u',
         resourceVersion: '5',
-        labels: { [ForeignLabel.revision]: 'b' },
+        labels: { [KubernetesLabel.revision]: 'b' },
         deletionTimestamp: 't',
       },
       nodeName: 'one',
@@ -133,71 +134,70 @@ describe('what the cache keeps', () => {
   });
 
   it('of a Pod that nobody has looked at yet is something too', () => {
-    expect(slim(Builtin.Pod)(object(Builtin.Pod, 'p'))).toMatchObject({ status: { conditions: [] } });
+    expect(transform(Builtin.Pod)(buildObject(Builtin.Pod, 'p'))).toMatchObject({ status: { conditions: [] } });
   });
 
   it('of a Job is no spec, but its annotations and status', () => {
-    const full = job('j', {}, {});
-    const kept = slim(Builtin.Job)({
+    const full = buildJob('j', {}, {});
+    const cached = transform(Builtin.Job)({
       ...full,
       metadata: { ...full.metadata, annotations: { [Annotation.key]: 'k' } },
       status: { failed: 1 },
     });
-    expect(kept).toMatchObject({ metadata: { annotations: { [Annotation.key]: 'k' } }, status: { failed: 1 } });
-    expect(kept).not.toHaveProperty('spec');
+    expect(cached).toMatchObject({ metadata: { annotations: { [Annotation.key]: 'k' } }, status: { failed: 1 } });
+    expect(cached).not.toHaveProperty('spec');
   });
 
   it('of anything else is all but the noise, and the given object is not changed', () => {
-    const full: KubeObject = { ...deployment('d'), status: { replicas: 1 } };
+    const full: KubeObject = { ...buildDeployment('d'), status: { replicas: 1 } };
     const noisy = { ...full, metadata: { ...full.metadata, managedFields: [{}] } };
     const before = structuredClone(noisy);
-    expect(slim(Builtin.Deployment)(noisy)).toEqual(full);
+    expect(transform(Builtin.Deployment)(noisy)).toEqual(full);
     expect(noisy).toEqual(before);
   });
 });
 
 const large = 'x'.repeat(1_000_000);
-const many = (count: number, value: string): Record<string, string> =>
+const manyEntries = (count: number, value: string): Record<string, string> =>
   Object.fromEntries(Array.from({ length: count }, (_, index) => [`key-${index}`, value]));
 
 describe('whatever somebody writes into an object, the cache keeps little of it', () => {
-  const spec = { template: { metadata: { annotations: many(10, large.slice(0, 20_000)) } } };
+  const spec = { template: { metadata: { annotations: manyEntries(10, large.slice(0, 20_000)) } } };
   const owner = { apiVersion: 'v1', kind: 'ConfigMap', name: 'c', uid: 'c' };
   it.each([
     { what: 'foreign annotations', of: { metadata: { annotations: { note: large } } } },
-    { what: 'foreign labels', of: { metadata: { labels: many(10_000, 'x') } } },
+    { what: 'foreign labels', of: { metadata: { labels: manyEntries(10_000, 'x') } } },
     { what: 'annotations of ours', of: { metadata: { annotations: { [Annotation.retry]: large } } } },
     { what: 'owners', of: { metadata: { ownerReferences: Array.from({ length: 9000 }, () => owner) } } },
-    { what: 'finalizers', of: { metadata: { finalizers: Object.keys(many(9000, '')) } } },
-    { what: 'keys of a Secret', type: Builtin.Secret, of: { data: many(20_000, 'eA==') } },
+    { what: 'finalizers', of: { metadata: { finalizers: Object.keys(manyEntries(9000, '')) } } },
+    { what: 'keys of a Secret', type: Builtin.Secret, of: { data: manyEntries(20_000, 'eA==') } },
     { what: 'Secrets that a Pod reads', type: Builtin.Pod, of: { spec: { volumes: secretVolumes(9000) } } },
     { what: 'a Pod template', type: Builtin.Deployment, of: { spec } },
   ])('$what', ({ type, of }) => {
     const types = type === undefined ? [Builtin.Service, keystoneType] : [type];
-    const kept = types.map((each) => slim(each)(object(each, 'o', of)));
-    for (const each of kept) expect(JSON.stringify(each).length).toBeLessThan(17_000);
+    const cached = types.map((each) => transform(each)(buildObject(each, 'o', of)));
+    for (const each of cached) expect(JSON.stringify(each).length).toBeLessThan(17_000);
   });
 
   it('a long nonce stays another than the next, and what it rotates can be read', () => {
     const [one, other] = ['1', '2'].map((end) => {
       const annotations = { [Annotation.rotate]: `password=${large}${end}` };
-      return slim(keystoneType)(object(keystoneType, 'k', { metadata: { annotations } })).metadata.annotations?.[
-        Annotation.rotate
-      ];
+      return transform(keystoneType)(buildObject(keystoneType, 'k', { metadata: { annotations } })).metadata
+        .annotations?.[Annotation.rotate];
     });
     expect(one).toMatch(/^password=x/);
     expect(one).not.toBe(other);
   });
 
   it('the finalizers that are read are there, and that there are others', () => {
-    const finalizers = [...Object.keys(many(100, '')), 'orphan', FINALIZER];
-    const kept = slim(keystoneType)(object(keystoneType, 'k', { metadata: { finalizers } }));
-    expect(kept.metadata.finalizers).toEqual(['orphan', FINALIZER, OTHER_FINALIZERS]);
+    const finalizers = [...Object.keys(manyEntries(100, '')), 'orphan', FINALIZER];
+    const cached = transform(keystoneType)(buildObject(keystoneType, 'k', { metadata: { finalizers } }));
+    expect(cached.metadata.finalizers).toEqual(['orphan', FINALIZER, OMITTED_FINALIZERS_MARKER]);
   });
 
   it('the key by which a Secret of a user is read is there, whatever else is', () => {
-    const secret = { ...object(Builtin.Secret, 's'), data: { ...many(20_000, 'eA=='), password: value } };
-    expect((slim(Builtin.Secret)(secret) as SecretView).digests['password']).toBe(here(value));
+    const secret = { ...buildObject(Builtin.Secret, 's'), data: { ...manyEntries(20_000, 'eA=='), password: value } };
+    expect((transform(Builtin.Secret)(secret) as CachedSecret).digests['password']).toBe(digestInDefault(value));
   });
 });
 
@@ -208,27 +208,41 @@ function secretVolumes(count: number): object[] {
   }));
 }
 
-const keystoneType = { group: GROUP, version: 'v1alpha1', kind: 'Keystone', plural: 'keystones', namespaced: true };
+const keystoneType = { group: API_GROUP, version: 'v1alpha1', kind: 'Keystone', plural: 'keystones', namespaced: true };
 
 describe('of what bears our label, the cache keeps', () => {
-  const keep = mayBeOurs(digest);
-  const proof = proofOf({ prove: digest, namespace: 'default', kind: 'Keystone', name: 'k' }, 'Deployment', 'd');
-  const by = (apiVersion: string) => [{ apiVersion, kind: 'Keystone', name: 'k', uid: 'u', controller: true }];
+  const isPossiblyOwned = possiblyOwnedFilter(digest);
+  const signature = ownershipSignature(
+    { sign: digest, namespace: 'default', kind: 'Keystone', name: 'k' },
+    'Deployment',
+    'd',
+  );
+  const controlledBy = (apiVersion: string) => [
+    { apiVersion, kind: 'Keystone', name: 'k', uid: 'u', controller: true },
+  ];
   it.each([
-    { what: 'what a resource of ours controls', metadata: { ownerReferences: by(`${GROUP}/v1alpha1`) }, kept: true },
-    { what: 'what bears its proof', metadata: marks('Keystone/k', proof), kept: true },
-    { what: 'nothing that another controls', metadata: { ownerReferences: by('apps/v1') }, kept: false },
-    { what: 'nothing with the proof of another object', metadata: marks('Keystone/other', proof), kept: false },
+    {
+      what: 'what a resource of ours controls',
+      metadata: { ownerReferences: controlledBy(`${API_GROUP}/v1alpha1`) },
+      kept: true,
+    },
+    { what: 'what bears its proof', metadata: signedMetadata('Keystone/k', signature), kept: true },
+    { what: 'nothing that another controls', metadata: { ownerReferences: controlledBy('apps/v1') }, kept: false },
+    {
+      what: 'nothing with the proof of another object',
+      metadata: signedMetadata('Keystone/other', signature),
+      kept: false,
+    },
     { what: 'nothing with the label alone', metadata: {}, kept: false },
   ])('$what', ({ metadata, kept }) => {
-    expect(keep(object(Builtin.Deployment, 'd', { metadata }))).toBe(kept);
+    expect(isPossiblyOwned(buildObject(Builtin.Deployment, 'd', { metadata }))).toBe(kept);
   });
 
   it('what holds data, which a status may know', () => {
-    expect(keep(object(Builtin.Secret, 's'))).toBe(true);
+    expect(isPossiblyOwned(buildObject(Builtin.Secret, 's'))).toBe(true);
   });
 
-  function marks(owner: string, text: string) {
+  function signedMetadata(owner: string, text: string) {
     return { annotations: { [Annotation.owner]: owner, [Annotation.proof]: text } };
   }
 });

@@ -1,15 +1,15 @@
 import { FIELD_MANAGER } from '../../kube/client.ts';
-import { Builtin, resourceName, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { Builtin, qualifiedResourceName, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../../machines/engine/annotations.ts';
-import { Certified } from '../../machines/engine/certificates.ts';
-import { digestIn, type Digest } from '../../machines/engine/digest.ts';
-import { controllerOf } from '../../machines/engine/ownership.ts';
-import { proofOf } from '../../machines/engine/proof.ts';
-import { GROUP } from '../../machines/engine/resource.ts';
-import { givenKeys, type SecretView, type UnreadView } from '../../machines/engine/scope.ts';
+import { CertificateSecretID } from '../../machines/engine/certificates.ts';
+import { namespacedDigest, type KeyedDigestFn } from '../../machines/engine/digest.ts';
+import { getControllerRef } from '../../machines/engine/ownership.ts';
+import { ownershipSignature } from '../../machines/engine/proof.ts';
+import { API_GROUP } from '../../machines/engine/resource.ts';
+import { userSecretKeys, type CachedSecret, type OversizedObject } from '../../machines/engine/scope.ts';
 import { isPem } from '../../machines/engine/text.ts';
-import { certificateIDsIn, certificatesIn } from './certificates.ts';
-import { nameOf, slimMetadata } from './slim-metadata.ts';
+import { certificateIDsByKey, parseTlsSecretData } from './certificates.ts';
+import { truncateName, trimMetadata } from './slim-metadata.ts';
 
 /** A Pod as the cache keeps it: what tells how it does, and where. */
 export interface PodView extends KubeObject {
@@ -21,21 +21,21 @@ export interface PodView extends KubeObject {
  * What the cache keeps of an object: no Secret's data, no more of a Pod or Job than is ever read, of anything no metadata
  * of others, and a size that others cannot choose. Pure.
  */
-export function slimmer(digest: Digest): (type: ResourceType) => (object: KubeObject) => KubeObject {
+export function cacheTransform(digest: KeyedDigestFn): (type: ResourceType) => (object: KubeObject) => KubeObject {
   return (type) => {
-    if (type.group === GROUP) return slimResource;
-    switch (resourceName(type)) {
-      case resourceName(Builtin.Secret):
-        return (secret) => slimSecret(secret, digest);
-      case resourceName(Builtin.Pod):
-        return slimPod;
-      case resourceName(Builtin.Job):
+    if (type.group === API_GROUP) return trimCustomResource;
+    switch (qualifiedResourceName(type)) {
+      case qualifiedResourceName(Builtin.Secret):
+        return (secret) => trimSecret(secret, digest);
+      case qualifiedResourceName(Builtin.Pod):
+        return trimPod;
+      case qualifiedResourceName(Builtin.Job):
         return (job) => {
-          const { spec: _, ...rest } = slimMetadata(job);
-          return readable(rest as KubeObject);
+          const { spec: _, ...rest } = trimMetadata(job);
+          return limitObjectSize(rest as KubeObject);
         };
       default:
-        return (object) => readable(slimMetadata(object));
+        return (object) => limitObjectSize(trimMetadata(object));
     }
   };
 }
@@ -45,79 +45,83 @@ export function slimmer(digest: Digest): (type: ResourceType) => (object: KubeOb
  * or it holds data, of which a status may know. Anything else is a stranger, whatever it says, and found by its name where
  * that is in the way. Pods are known by what controls them.
  */
-export function mayBeOurs(digest: Digest): (object: KubeObject) => boolean {
+export function possiblyOwnedFilter(digest: KeyedDigestFn): (object: KubeObject) => boolean {
   return (object) => {
     const { kind } = object;
     if (kind === 'Pod' || kind === 'Secret' || kind === 'PersistentVolumeClaim') return true;
-    if (controllerOf(object)?.apiVersion.startsWith(`${GROUP}/`) === true) return true;
-    return isProven(digest)(object);
+    if (getControllerRef(object)?.apiVersion.startsWith(`${API_GROUP}/`) === true) return true;
+    return ownershipSignatureVerifier(digest)(object);
   };
 }
 
 /** Whether an object bears the proof of this operator: nobody else can make one that does. */
-export function isProven(digest: Digest): (object: KubeObject) => boolean {
+export function ownershipSignatureVerifier(digest: KeyedDigestFn): (object: KubeObject) => boolean {
   return ({ kind, metadata }) => {
-    const { [Annotation.owner]: owner = '', [Annotation.proof]: proof } = metadata.annotations ?? {};
+    const { [Annotation.owner]: owner = '', [Annotation.proof]: signature } = metadata.annotations ?? {};
     const [ownerKind = '', name = ''] = owner.split('/');
     const { namespace = '' } = metadata;
     return (
-      proof !== undefined && proof === proofOf({ prove: digest, namespace, kind: ownerKind, name }, kind, metadata.name)
+      signature !== undefined &&
+      signature === ownershipSignature({ sign: digest, namespace, kind: ownerKind, name }, kind, metadata.name)
     );
   };
 }
 
 /** Of a spec and a status; the largest that this operator makes is a third of it. */
-const mostBytes = 65_536;
+const maxObjectBytes = 65_536;
 /** Of the spec of a resource, where the API server bounds each text and not their sum; those of whole clouds have 5 KB. */
-export const mostSpecBytes = 131_072;
+export const maxSpecBytes = 131_072;
 /** Of one field of a spec that is larger than that. */
-const mostFieldBytes = 4_096;
+const maxSpecFieldBytes = 4_096;
 /** Of how a Pod does. */
-const mostPodBytes = 16_384;
+const maxPodBytes = 16_384;
 /** In characters. The list of a Pod is about a quarter of this during a CA rollover. */
 const maxCertificateAnnotation = 1_024;
 /** In one Secret, and of their names together; ours have a dozen. */
-const mostKeys = 64;
-const longestKeys = 4_096;
+const maxSecretKeys = 64;
+const maxSecretKeysLength = 4_096;
 
 /**
  * A resource of ours. A status that is larger than any that an operator writes is none: the next look writes it anew. Of a
  * spec that is too large the short fields are there, for those who use the resource, and that it was not read.
  */
-function slimResource(resource: KubeObject): KubeObject {
-  const { spec, status, ...rest } = slimMetadata(resource);
+function trimCustomResource(resource: KubeObject): KubeObject {
+  const { spec, status, ...rest } = trimMetadata(resource);
   const fields = Object.entries(spec ?? {});
-  const unreadBytes = sizeOf(spec);
+  const unreadBytes = jsonSize(spec);
   return {
     ...(rest as KubeObject),
     ...(spec === undefined
       ? {}
-      : unreadBytes <= mostSpecBytes
+      : unreadBytes <= maxSpecBytes
         ? { spec }
-        : { spec: Object.fromEntries(fields.filter(([, value]) => sizeOf(value) <= mostFieldBytes)), unreadBytes }),
-    ...(status === undefined || sizeOf(status) > mostBytes ? {} : { status }),
+        : {
+            spec: Object.fromEntries(fields.filter(([, value]) => jsonSize(value) <= maxSpecFieldBytes)),
+            unreadBytes,
+          }),
+    ...(status === undefined || jsonSize(status) > maxObjectBytes ? {} : { status }),
   };
 }
 
-function sizeOf(value: unknown): number {
+function jsonSize(value: unknown): number {
   try {
     return value === undefined ? 0 : JSON.stringify(value).length;
   } catch (error) {
     // Nested too deep to be measured: one such object is not to end the list of all.
-    if (error instanceof RangeError) return mostSpecBytes + 1;
+    if (error instanceof RangeError) return maxSpecBytes + 1;
     throw error;
   }
 }
 
-function readable(object: KubeObject): KubeObject {
-  const unreadBytes = sizeOf(object);
-  if (unreadBytes <= mostBytes) return object;
+function limitObjectSize(object: KubeObject): KubeObject {
+  const unreadBytes = jsonSize(object);
+  if (unreadBytes <= maxObjectBytes) return object;
   const { apiVersion, kind, metadata } = object;
-  return { apiVersion, kind, metadata, unreadBytes } satisfies UnreadView;
+  return { apiVersion, kind, metadata, unreadBytes } satisfies OversizedObject;
 }
 
 /** Returns when a client other than the operator last wrote the data of a Secret, according to its managed fields. */
-export function rewrittenAt({ metadata: { managedFields = [] } }: KubeObject): string | undefined {
+export function lastExternalDataWriteTime({ metadata: { managedFields = [] } }: KubeObject): string | undefined {
   return (managedFields as { manager?: string; time?: string; fieldsV1?: object }[])
     .filter(({ manager, fieldsV1 = {} }) => manager !== FIELD_MANAGER && 'f:data' in fieldsV1)
     .map(({ time = '' }) => time)
@@ -134,50 +138,54 @@ function hasRestoredCheckpoint({ metadata: { managedFields = [] } }: KubeObject)
   return managers.length > 0 && managers.every(({ manager }) => manager !== FIELD_MANAGER);
 }
 
-function slimSecret(secret: KubeObject, digest: Digest): SecretView {
+function trimSecret(secret: KubeObject, digest: KeyedDigestFn): CachedSecret {
   const data = (secret['data'] ?? {}) as Record<string, string>;
-  const read = keysToRead(Object.keys(data));
-  const digestOf = digestIn(digest, secret.metadata.namespace ?? '');
-  const isOurs = secret.metadata.labels?.[Label.managedBy] === MANAGED_BY;
-  const { apiVersion, kind, metadata, type, immutable } = slimMetadata(secret);
-  const rewritten = isOurs ? rewrittenAt(secret) : undefined;
-  const isOfPerson = !isOurs || rewritten !== undefined;
-  const unfit = isOfPerson ? read.filter((key) => data[key] !== undefined && !isFit(key, data[key])) : [];
-  const isCertified = isOurs
-    ? Object.values<unknown>(Certified).includes(metadata.labels?.[Label.component])
+  const keys = selectSecretKeys(Object.keys(data));
+  const digestOf = namespacedDigest(digest, secret.metadata.namespace ?? '');
+  const isManaged = secret.metadata.labels?.[Label.managedBy] === MANAGED_BY;
+  const { apiVersion, kind, metadata, type, immutable } = trimMetadata(secret);
+  const externalWriteTime = isManaged ? lastExternalDataWriteTime(secret) : undefined;
+  const isUserProvided = !isManaged || externalWriteTime !== undefined;
+  const invalidKeys = isUserProvided
+    ? keys.filter((key) => data[key] !== undefined && !isValidSecretValue(key, data[key]))
+    : [];
+  const hasCertificates = isManaged
+    ? Object.values<unknown>(CertificateSecretID).includes(metadata.labels?.[Label.component])
     : 'tls.crt' in data || 'ca.crt' in data;
   // API Pods are replaced through their configuration digest. The console proxy reloads this certificate without a restart.
-  const isTracked = isOurs && metadata.labels?.[Label.component] !== Certified.api;
-  const certificateIDs = isTracked ? certificateIDsIn(data, read) : undefined;
+  const isTracked = isManaged && metadata.labels?.[Label.component] !== CertificateSecretID.api;
+  const certificateIDs = isTracked ? certificateIDsByKey(data, keys) : undefined;
   return {
     apiVersion,
     kind,
     metadata,
-    ...(typeof type === 'string' ? { type: nameOf(type) } : {}),
+    ...(typeof type === 'string' ? { type: truncateName(type) } : {}),
     ...(immutable === true ? { immutable } : {}),
     digests: Object.fromEntries(
-      read.flatMap((key) => (data[key] === undefined ? [] : [[key, digestOf(data[key])] as const])),
+      keys.flatMap((key) => (data[key] === undefined ? [] : [[key, digestOf(data[key])] as const])),
     ),
-    ...(unfit.length === 0 ? {} : { unfit }),
-    ...(isCertified ? { certificates: certificatesIn(data) } : {}),
+    ...(invalidKeys.length === 0 ? {} : { invalidKeys }),
+    ...(hasCertificates ? { certificates: parseTlsSecretData(data) } : {}),
     ...(certificateIDs === undefined ? {} : { certificateIDs }),
-    ...(rewritten === undefined ? {} : { rewritten: rewritten.slice(0, 32) }),
-    ...(isOurs && hasRestoredCheckpoint(secret) ? { hasRestoredCheckpoint: true } : {}),
+    ...(externalWriteTime === undefined ? {} : { externallyModifiedAt: externalWriteTime.slice(0, 32) }),
+    ...(isManaged && hasRestoredCheckpoint(secret) ? { hasRestoredCheckpoint: true } : {}),
   };
 }
 
 /** All of them, unless they are more or longer than those of any Secret of ours. */
-function keysToRead(names: readonly string[]): readonly string[] {
-  if (names.length <= mostKeys && names.join('').length <= longestKeys) return names;
-  let room = longestKeys;
-  return [...new Set([...givenKeys, ...names.slice(0, mostKeys)])].filter((name) => (room -= name.length) >= 0);
+function selectSecretKeys(names: readonly string[]): readonly string[] {
+  if (names.length <= maxSecretKeys && names.join('').length <= maxSecretKeysLength) return names;
+  let remainingLength = maxSecretKeysLength;
+  return [...new Set([...userSecretKeys, ...names.slice(0, maxSecretKeys)])].filter(
+    (name) => (remainingLength -= name.length) >= 0,
+  );
 }
 
 /**
  * Whether this base64 is of one line of text; of a key with a number for its name, of 32 bytes as Fernet has them; of what
  * TLS is spoken by, of PEM.
  */
-function isFit(key: string, value: string): boolean {
+function isValidSecretValue(key: string, value: string): boolean {
   const text = Buffer.from(value, 'base64').toString();
   if (/^(tls|ca)\.(crt|key)$/.test(key)) return isPem(text);
   return (/^[0-9]+$/.test(key) ? /^[-\w]{43}=$/ : /^[^\r\n\0]+$/).test(text);
@@ -204,10 +212,10 @@ interface FullPod {
   };
 }
 
-function slimPod(pod: KubeObject): PodView {
+function trimPod(pod: KubeObject): PodView {
   const { spec = {}, status = {} } = pod as FullPod;
   const { name, namespace, uid, resourceVersion, labels, creationTimestamp, deletionTimestamp } =
-    slimMetadata(pod).metadata;
+    trimMetadata(pod).metadata;
   const certificates = pod.metadata.annotations?.[Annotation.certificates]?.slice(0, maxCertificateAnnotation);
   const annotations = certificates === undefined ? undefined : { [Annotation.certificates]: certificates };
   const metadata = Object.fromEntries(
@@ -226,7 +234,7 @@ function slimPod(pod: KubeObject): PodView {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: metadata as unknown as KubeObject['metadata'],
-    ...(spec.nodeName === undefined ? {} : { nodeName: nameOf(spec.nodeName) }),
+    ...(spec.nodeName === undefined ? {} : { nodeName: truncateName(spec.nodeName) }),
     status: {
       ...(status.phase === undefined ? {} : { phase: status.phase }),
       ...(status.reason === undefined ? {} : { reason: status.reason }),
@@ -234,18 +242,18 @@ function slimPod(pod: KubeObject): PodView {
       conditions: (status.conditions ?? []).filter(({ type }) => type === 'PodScheduled' || type === 'Ready'),
       ...(status.initContainerStatuses === undefined
         ? {}
-        : { initContainerStatuses: asAsked(status.initContainerStatuses, spec.initContainers) }),
+        : { initContainerStatuses: withSpecImages(status.initContainerStatuses, spec.initContainers) }),
       ...(status.containerStatuses === undefined
         ? {}
-        : { containerStatuses: asAsked(status.containerStatuses, spec.containers) }),
+        : { containerStatuses: withSpecImages(status.containerStatuses, spec.containers) }),
     },
   };
-  if (JSON.stringify(view).length <= mostPodBytes) return view;
-  return { ...view, status: { phase: nameOf(status.phase ?? 'Unknown') } };
+  if (JSON.stringify(view).length <= maxPodBytes) return view;
+  return { ...view, status: { phase: truncateName(status.phase ?? 'Unknown') } };
 }
 
 /** With the images that were asked for: the runtime names any that is the same. */
-function asAsked(statuses: readonly { name: string }[], containers: readonly Container[] = []): object[] {
+function withSpecImages(statuses: readonly { name: string }[], containers: readonly Container[] = []): object[] {
   return statuses.map((status) => {
     const image = containers.find(({ name }) => name === status.name)?.image;
     return image === undefined ? status : { ...status, image };

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import type { KubeObject } from '../../kube/object.ts';
-import { isNewer, Store, type Change } from './store.ts';
+import { isNewerResourceVersion, Store, type StoreChange } from './store.ts';
 
 interface Options {
   uid?: string;
@@ -28,14 +28,14 @@ function storeWith(...objects: KubeObject[]): Store {
 
 function relist(store: Store, version: number, ...objects: KubeObject[]): void {
   const listing = store.beginListing();
-  for (const object of objects) listing.add(store.slim(object)!, String(version));
+  for (const object of objects) listing.add(store.transform(object)!, String(version));
   listing.end(String(version));
 }
 
-function seen(store: Store): string[] {
+function recordChanges(store: Store): string[] {
   const changes: string[] = [];
   const show = (object?: KubeObject) => object?.metadata.resourceVersion ?? '-';
-  store.onChange((change: Change) => changes.push(`${show(change.old)}→${show(change.new)} ${change.origin}`));
+  store.onChange((change: StoreChange) => changes.push(`${show(change.old)}→${show(change.new)} ${change.origin}`));
   return changes;
 }
 
@@ -44,7 +44,7 @@ const versionIn = (store: Store, name: string) => store.get(ref(name))?.metadata
 describe('Store', () => {
   it('follows the watch', () => {
     const store = storeWith(secret('a', 5));
-    const changes = seen(store);
+    const changes = recordChanges(store);
     store.observe(secret('a', 11));
     store.observe(secret('b', 12));
     store.observeDeleted(secret('a', 13));
@@ -55,7 +55,7 @@ describe('Store', () => {
 
   it('tells only what changed when it is listed again', () => {
     const store = storeWith(secret('same', 1), secret('changed', 2), secret('gone', 3));
-    const changes = seen(store);
+    const changes = recordChanges(store);
     relist(store, 20, secret('same', 1), secret('changed', 15), secret('new', 16));
     expect(changes).toEqual(['2→15 list', '-→16 list', '3→- list']);
   });
@@ -80,7 +80,7 @@ describe('Store', () => {
     const store = new Store({ transform: (object) => ({ ...object, data: 'digest' }) });
     relist(store, 10, { ...secret('listed', 1), data: 'plain' });
     store.observe({ ...secret('watched', 11), data: 'plain' });
-    store.remember({ ...secret('written', 12), data: 'plain' });
+    store.upsert({ ...secret('written', 12), data: 'plain' });
     expect(store.list().map((object) => object['data'])).toEqual(['digest', 'digest', 'digest']);
   });
 });
@@ -89,7 +89,7 @@ describe('Store, reading its own writes', () => {
   it('looks once at what it is told twice: the digests of a Secret cost more than all else of it', () => {
     const transform = vi.fn((object: KubeObject) => object);
     const store = new Store({ transform });
-    store.remember(secret('a', 5));
+    store.upsert(secret('a', 5));
     store.observe(secret('a', 5));
     store.observe(secret('a', 6));
     expect(transform).toHaveBeenCalledTimes(2);
@@ -97,8 +97,8 @@ describe('Store, reading its own writes', () => {
 
   it('shows a write at once and tells it once', () => {
     const store = storeWith(secret('a', 5));
-    const changes = seen(store);
-    store.remember(secret('a', 11));
+    const changes = recordChanges(store);
+    store.upsert(secret('a', 11));
     expect(versionIn(store, 'a')).toBe('11');
     store.observe(secret('a', 11));
     expect(changes).toEqual(['5→11 write']);
@@ -111,11 +111,11 @@ describe('Store, reading its own writes', () => {
       what: 'the deletion of its predecessor',
       arrive: (s: Store) => s.observeDeleted(secret('a', 15, { uid: 'before' })),
     },
-    { what: 'an older bookmark', arrive: (store: Store) => store.progress('19') },
-    { what: 'an older write, answered late', arrive: (store: Store) => store.remember(secret('a', 19)) },
+    { what: 'an older bookmark', arrive: (store: Store) => store.advanceWatchVersion('19') },
+    { what: 'an older write, answered late', arrive: (store: Store) => store.upsert(secret('a', 19)) },
   ])('keeps a write when $what arrives afterwards', ({ arrive }) => {
     const store = storeWith(secret('a', 5));
-    store.remember(secret('a', 20));
+    store.upsert(secret('a', 20));
     arrive(store);
     expect(versionIn(store, 'a')).toBe('20');
   });
@@ -126,7 +126,7 @@ describe('Store, reading its own writes', () => {
   ])('keeps a write when a list that was asked for before arrives afterwards, $what', ({ objects }) => {
     const store = storeWith(secret('a', 5));
     const listing = store.beginListing();
-    store.remember(secret('a', 20));
+    store.upsert(secret('a', 20));
     for (const object of objects) listing.add(object, '18');
     expect(listing.end('18')).toBeUndefined();
     expect(versionIn(store, 'a')).toBe('20');
@@ -145,7 +145,7 @@ describe('Store, reading its own writes', () => {
     { what: 'a newer event of another object', arrive: (s: Store) => s.observe(secret('b', 21)), expected: undefined },
   ])('lets go of a write when $what arrives', ({ arrive, expected }) => {
     const store = storeWith(secret('a', 5));
-    store.remember(secret('a', 20));
+    store.upsert(secret('a', 20));
     arrive(store);
     expect(versionIn(store, 'a')).toBe(expected);
   });
@@ -154,12 +154,12 @@ describe('Store, reading its own writes', () => {
     const store = storeWith();
     store.observe(secret('a', 11));
     store.observeDeleted(secret('a', 12));
-    store.remember(secret('a', 11));
+    store.upsert(secret('a', 11));
     expect(store.size).toBe(0);
   });
 
   it('ends up like the server, and never goes back behind an answered write, in whatever order news arrives', () => {
-    const write = fc.record({ name: fc.constantFrom('a', 'b'), delete: fc.boolean(), ours: fc.boolean() });
+    const write = fc.record({ name: fc.constantFrom('a', 'b'), delete: fc.boolean(), isOwnWrite: fc.boolean() });
     fc.assert(
       fc.property(
         fc.array(write, { maxLength: 20 }),
@@ -167,9 +167,9 @@ describe('Store, reading its own writes', () => {
         (writes, choices) => {
           const store = new Store();
           const server = new Map<string, KubeObject>();
-          const floor = new Map<string, number>();
+          const minVersions = new Map<string, number>();
           // Our answers may overtake the watch and the watch may overtake our answers; each keeps its own order.
-          const answers: (() => void)[] = [];
+          const responses: (() => void)[] = [];
           const events: (() => void)[] = [];
           let delivered = 0;
           writes.forEach((step, index) => {
@@ -187,19 +187,19 @@ describe('Store, reading its own writes', () => {
                 delivered = version;
                 store.observe(object);
               });
-              if (step.ours) {
-                answers.push(() => {
-                  store.remember(object);
-                  floor.set(step.name, Math.max(floor.get(step.name) ?? 0, version));
+              if (step.isOwnWrite) {
+                responses.push(() => {
+                  store.upsert(object);
+                  minVersions.set(step.name, Math.max(minVersions.get(step.name) ?? 0, version));
                 });
               }
             }
           });
           const atEnd = [...server.values()];
-          while (events.length + answers.length > 0) {
-            const source = choices.next().value === 0 ? answers : events;
-            (source.shift() ?? events.shift() ?? answers.shift())?.();
-            for (const [name, version] of floor) {
+          while (events.length + responses.length > 0) {
+            const source = choices.next().value === 0 ? responses : events;
+            (source.shift() ?? events.shift() ?? responses.shift())?.();
+            for (const [name, version] of minVersions) {
               const shown = Number(versionIn(store, name) ?? Number.NaN);
               expect(shown >= version || delivered >= version).toBe(true);
             }
@@ -223,14 +223,14 @@ describe('Store, where etcd was put back to an earlier copy', () => {
     const store = storeWith(secret('a', 9));
     relist(store, 4, secret('a', 3));
     expect(versionIn(store, 'a')).toBe('3');
-    store.remember(secret('a', 5));
+    store.upsert(secret('a', 5));
     expect(versionIn(store, 'a')).toBe('5');
   });
 
   it('tells what was known, and forgets the writes that are undone', () => {
     const store = storeWith(secret('a', 5), secret('kept', 6));
-    store.remember(secret('a', 20));
-    store.remember(secret('made', 21));
+    store.upsert(secret('a', 20));
+    store.upsert(secret('made', 21));
     const listing = store.beginListing();
     listing.add(secret('a', 5), '8');
     listing.add(secret('kept', 6), '8');
@@ -252,19 +252,19 @@ describe('Store, where etcd was put back to an earlier copy', () => {
 
   it('takes the word of a list that has overtaken what is undone, and keeps what it lists', () => {
     const store = storeWith(secret('a', 5));
-    store.remember(secret('a', 20));
+    store.upsert(secret('a', 20));
     relist(store, 30, secret('a', 5));
-    store.progress('31');
+    store.advanceWatchVersion('31');
     expect(versionIn(store, 'a')).toBe('5');
   });
 
   it('takes any answer once it is in doubt, until the next list', () => {
     const store = storeWith(secret('a', 9));
-    store.progress('50');
-    store.remember(secret('a', 12));
+    store.advanceWatchVersion('50');
+    store.upsert(secret('a', 12));
     expect(versionIn(store, 'a')).toBe('9');
-    store.doubt();
-    store.remember(secret('a', 7));
+    store.invalidate();
+    store.upsert(secret('a', 7));
     expect(versionIn(store, 'a')).toBe('7');
     relist(store, 8, secret('a', 7));
     store.observe(secret('a', 11));
@@ -272,23 +272,23 @@ describe('Store, where etcd was put back to an earlier copy', () => {
   });
 
   it.each([
-    { version: 9, unheard: false, why: 'it is the one that is known' },
-    { version: 12, unheard: true, why: 'the watch is past it' },
-    { version: 51, unheard: false, why: 'the watch may tell of it yet' },
-  ])('says $unheard to version $version: $why', ({ version, unheard }) => {
+    { version: 9, isMissed: false, why: 'it is the one that is known' },
+    { version: 12, isMissed: true, why: 'the watch is past it' },
+    { version: 51, isMissed: false, why: 'the watch may tell of it yet' },
+  ])('says $isMissed to version $version: $why', ({ version, isMissed }) => {
     const store = storeWith(secret('a', 9));
-    store.progress('50');
-    expect(store.isUnheardOf(secret('a', version))).toBe(unheard);
-    expect(store.isUnheardOf(secret('b', version))).toBe(false);
+    store.advanceWatchVersion('50');
+    expect(store.wasMissedByWatch(secret('a', version))).toBe(isMissed);
+    expect(store.wasMissedByWatch(secret('b', version))).toBe(false);
   });
 });
 
 it('makes what a list tells of the parts that it has, before the page is complete', () => {
   const store = new Store();
-  const [a, b] = ['a', 'b'].map((name) => store.slim(secret(name, 1, { labels: { tier: 'x' } })));
+  const [a, b] = ['a', 'b'].map((name) => store.transform(secret(name, 1, { labels: { tier: 'x' } })));
   expect(b?.metadata.labels).toBe(a?.metadata.labels);
   relist(store, 10, secret('a', 1));
-  expect(store.slim(secret('a', 1))).toBe(store.get(ref('a')));
+  expect(store.transform(secret('a', 1))).toBe(store.get(ref('a')));
 });
 
 describe('Store, indexes', () => {
@@ -343,6 +343,6 @@ describe('isNewer', () => {
     { version: '7', than: '7', newer: false },
     { version: '18446744073709551616', than: '18446744073709551615', newer: true },
   ])('says $newer to $version after $than', ({ version, than, newer }) => {
-    expect(isNewer(version, than)).toBe(newer);
+    expect(isNewerResourceVersion(version, than)).toBe(newer);
   });
 });

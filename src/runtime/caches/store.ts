@@ -1,6 +1,6 @@
 import type { KubeObject, ObjectRef } from '../../kube/object.ts';
-import { Index } from './store-index.ts';
-import { shared } from './sharing.ts';
+import { StoreIndex } from './store-index.ts';
+import { shareStructure } from './sharing.ts';
 
 /**
  * What we know of the objects of one (type, selector): fed by one reflector, read by everybody.
@@ -14,27 +14,27 @@ import { shared } from './sharing.ts';
  * Objects handed out are shared and may be stale: never change one.
  */
 export class Store<T extends KubeObject = KubeObject> {
-  readonly #slim: (object: T) => T | undefined;
-  readonly #hasRoom: (object: T) => boolean;
+  readonly #transform: (object: T) => T | undefined;
+  readonly #hasCapacity: (object: T) => boolean;
   readonly #onHandlerError: (error: unknown) => void;
   readonly #objects = new Map<string, T>();
-  readonly #indexes: ReadonlyMap<string, Index<T>>;
+  readonly #indexes: ReadonlyMap<string, StoreIndex<T>>;
   readonly #handlers = new Set<ChangeHandler<T>>();
   /** Versions of our writes that the watch has not reached yet, by key. */
-  readonly #ahead = new Map<string, string>();
+  readonly #pendingWrites = new Map<string, string>();
   /** How far the watch has come. */
-  #reached = '0';
+  #watchVersion = '0';
   /** The sequence went back, and no list is complete since. */
-  #isDoubtful = false;
+  #isInvalidated = false;
   /** What was taken in last, with which the next has most in common. */
-  #last: T | undefined;
+  #lastTransformed: T | undefined;
 
   constructor(options: StoreOptions<T> = {}) {
-    this.#slim = options.transform ?? stripNoise;
-    this.#hasRoom = options.hasRoom ?? (() => true);
+    this.#transform = options.transform ?? stripUnusedMetadata;
+    this.#hasCapacity = options.hasCapacity ?? (() => true);
     this.#onHandlerError = options.onHandlerError ?? rethrowLater;
     this.#indexes = new Map(
-      Object.entries(options.indexers ?? {}).map(([name, valuesOf]) => [name, new Index(valuesOf)]),
+      Object.entries(options.indexers ?? {}).map(([name, valuesOf]) => [name, new StoreIndex(valuesOf)]),
     );
   }
 
@@ -43,10 +43,11 @@ export class Store<T extends KubeObject = KubeObject> {
   }
 
   /** The highest version that it was told of, by whatever way. */
-  get newest(): string {
-    let newest = this.#reached;
-    for (const written of this.#ahead.values()) if (isNewer(written, newest)) newest = written;
-    return newest;
+  get latestVersion(): string {
+    let latestVersion = this.#watchVersion;
+    for (const writtenVersion of this.#pendingWrites.values())
+      if (isNewerResourceVersion(writtenVersion, latestVersion)) latestVersion = writtenVersion;
+    return latestVersion;
   }
 
   get(ref: ObjectRef): T | undefined {
@@ -61,11 +62,11 @@ export class Store<T extends KubeObject = KubeObject> {
    * What would be kept of an object; undefined: nothing, as if it were not there. It is made of the parts of its last version
    * and of the object before it, here and not as it is stored: a page of a list holds next to nothing while it is read.
    */
-  slim(object: T): T | undefined {
-    const slim = this.#slim(object);
-    if (slim === undefined) return undefined;
-    this.#last = shared(slim, this.get(object.metadata), this.#last);
-    return this.#last;
+  transform(object: T): T | undefined {
+    const transformed = this.#transform(object);
+    if (transformed === undefined) return undefined;
+    this.#lastTransformed = shareStructure(transformed, this.get(object.metadata), this.#lastTransformed);
+    return this.#lastTransformed;
   }
 
   /** Objects for which the indexer `name` gives `value`, in no particular order. */
@@ -85,60 +86,64 @@ export class Store<T extends KubeObject = KubeObject> {
   }
 
   /** Takes in the answer of our own write. Only for an object that belongs to this store's selection. */
-  remember(object: T): void {
+  upsert(object: T): void {
     const version = versionOf(object);
     // The watch is there already: it has told us this version, or a later one, or that the object is gone.
-    if (!isNewer(version, this.#reached)) return;
+    if (!isNewerResourceVersion(version, this.#watchVersion)) return;
     const key = keyOf(object.metadata);
-    const known = this.#ahead.get(key);
-    if (known !== undefined && !isNewer(version, known)) return;
-    this.#ahead.set(key, version);
-    this.#take(key, object, 'write');
+    const known = this.#pendingWrites.get(key);
+    if (known !== undefined && !isNewerResourceVersion(version, known)) return;
+    this.#pendingWrites.set(key, version);
+    this.#transformAndPut(key, object, 'write');
   }
 
   /** The watch is past this version of an object and has told of an older one only: that cannot be, unless the sequence went back. */
-  isUnheardOf(object: T): boolean {
+  wasMissedByWatch(object: T): boolean {
     const known = this.#objects.get(keyOf(object.metadata));
     const version = versionOf(object);
-    return known !== undefined && isNewer(version, versionOf(known)) && !isNewer(version, this.#reached);
+    return (
+      known !== undefined &&
+      isNewerResourceVersion(version, versionOf(known)) &&
+      !isNewerResourceVersion(version, this.#watchVersion)
+    );
   }
 
   /** What it has may be undone: any answer is taken, whatever its version, until the next list is complete. */
-  doubt(): void {
-    this.#isDoubtful = true;
-    this.#ahead.clear();
-    this.#reached = '0';
+  invalidate(): void {
+    this.#isInvalidated = true;
+    this.#pendingWrites.clear();
+    this.#watchVersion = '0';
   }
 
   /** ADDED or MODIFIED of the watch. */
   observe(object: T): void {
     const version = versionOf(object);
     const key = keyOf(object.metadata);
-    if (!this.#isBehindOurWrite(key, version)) {
-      this.#ahead.delete(key);
-      this.#take(key, object, 'watch');
+    if (!this.#isOlderThanPendingWrite(key, version)) {
+      this.#pendingWrites.delete(key);
+      this.#transformAndPut(key, object, 'watch');
     }
-    this.progress(version);
+    this.advanceWatchVersion(version);
   }
 
   /** DELETED of the watch; the version of `object` is that of the deletion. */
   observeDeleted(object: T): void {
     const version = versionOf(object);
     const key = keyOf(object.metadata);
-    if (!this.#isBehindOurWrite(key, version)) {
-      this.#ahead.delete(key);
+    if (!this.#isOlderThanPendingWrite(key, version)) {
+      this.#pendingWrites.delete(key);
       this.#remove(key, 'watch');
     }
-    this.progress(version);
+    this.advanceWatchVersion(version);
   }
 
   /** The watch has told us everything up to `version`. */
-  progress(version: string): void {
-    if (isNewer(version, this.#reached)) this.#reached = version;
-    for (const [key, written] of this.#ahead) {
+  advanceWatchVersion(version: string): void {
+    if (isNewerResourceVersion(version, this.#watchVersion)) this.#watchVersion = version;
+    for (const [key, writtenVersion] of this.#pendingWrites) {
       // Our write should have been among the events by now; so the selector does not match it any more.
-      if (isNewer(version, written)) {
-        this.#ahead.delete(key);
+      if (isNewerResourceVersion(version, writtenVersion)) {
+        this.#pendingWrites.delete(key);
         this.#remove(key, 'watch');
       }
     }
@@ -149,63 +154,63 @@ export class Store<T extends KubeObject = KubeObject> {
    * Begin it before it is asked for: a list of an earlier version than was known by then is of an earlier state.
    * A listing that is given up needs no call.
    */
-  beginListing(): Listing<T> {
-    const { newest } = this;
+  beginListing(): StoreListing<T> {
+    const { latestVersion } = this;
     const listed = new Set<string>();
-    let wentBack = false;
-    const compare = (version: string): void => {
-      if (wentBack || !isNewer(newest, version)) return;
-      wentBack = true;
-      this.doubt();
+    let hasRegressed = false;
+    const checkForRegression = (version: string): void => {
+      if (hasRegressed || !isNewerResourceVersion(latestVersion, version)) return;
+      hasRegressed = true;
+      this.invalidate();
     };
     return {
       add: (object, version) => {
-        compare(version);
+        checkForRegression(version);
         const key = keyOf(object.metadata);
         listed.add(key);
-        if (this.#isBehindOurWrite(key, version)) return;
-        this.#ahead.delete(key);
+        if (this.#isOlderThanPendingWrite(key, version)) return;
+        this.#pendingWrites.delete(key);
         this.#put(key, object, 'list');
       },
       end: (version) => {
-        compare(version);
-        this.#reached = version;
+        checkForRegression(version);
+        this.#watchVersion = version;
         for (const key of this.#objects.keys()) {
-          if (listed.has(key) || this.#isBehindOurWrite(key, version)) continue;
-          this.#ahead.delete(key);
+          if (listed.has(key) || this.#isOlderThanPendingWrite(key, version)) continue;
+          this.#pendingWrites.delete(key);
           this.#remove(key, 'list');
         }
-        this.#isDoubtful = false;
-        return wentBack ? newest : undefined;
+        this.#isInvalidated = false;
+        return hasRegressed ? latestVersion : undefined;
       },
     };
   }
 
-  #isBehindOurWrite(key: string, version: string): boolean {
-    const written = this.#ahead.get(key);
-    return written !== undefined && isNewer(written, version);
+  #isOlderThanPendingWrite(key: string, version: string): boolean {
+    const writtenVersion = this.#pendingWrites.get(key);
+    return writtenVersion !== undefined && isNewerResourceVersion(writtenVersion, version);
   }
 
-  #take(key: string, object: T, origin: ChangeOrigin): void {
+  #transformAndPut(key: string, object: T, origin: ChangeOrigin): void {
     // Told twice, as the answer to a write and by the watch: what is kept of it costs more than to see that.
-    if (this.#isKnown(key, object)) return;
-    const kept = this.slim(object);
-    if (kept === undefined) this.#remove(key, origin);
-    else this.#put(key, kept, origin);
+    if (this.#hasSameVersion(key, object)) return;
+    const transformed = this.transform(object);
+    if (transformed === undefined) this.#remove(key, origin);
+    else this.#put(key, transformed, origin);
   }
 
   #put(key: string, object: T, origin: ChangeOrigin): void {
-    if (this.#isKnown(key, object)) return;
+    if (this.#hasSameVersion(key, object)) return;
     const old = this.#objects.get(key);
-    if (old === undefined && !this.#hasRoom(object)) return;
+    if (old === undefined && !this.#hasCapacity(object)) return;
     this.#objects.set(key, object);
     for (const index of this.#indexes.values()) index.replace(old, object);
-    this.#tell(old === undefined ? { new: object, origin } : { old, new: object, origin });
+    this.#notify(old === undefined ? { new: object, origin } : { old, new: object, origin });
   }
 
-  #isKnown(key: string, object: T): boolean {
+  #hasSameVersion(key: string, object: T): boolean {
     const old = this.#objects.get(key);
-    return old !== undefined && !this.#isDoubtful && isSameVersion(old, object);
+    return old !== undefined && !this.#isInvalidated && isSameVersion(old, object);
   }
 
   #remove(key: string, origin: ChangeOrigin): void {
@@ -213,10 +218,10 @@ export class Store<T extends KubeObject = KubeObject> {
     if (old === undefined) return;
     for (const index of this.#indexes.values()) index.replace(old, undefined);
     this.#objects.delete(key);
-    this.#tell({ old, origin });
+    this.#notify({ old, origin });
   }
 
-  #tell(change: Change<T>): void {
+  #notify(change: StoreChange<T>): void {
     for (const handler of this.#handlers) {
       try {
         handler(change);
@@ -234,7 +239,7 @@ export interface StoreOptions<T extends KubeObject> {
    */
   transform?: (object: T) => T | undefined;
   /** Whether another object is kept beside those that are; by default each is. */
-  hasRoom?: (object: T) => boolean;
+  hasCapacity?: (object: T) => boolean;
   /** Index name → the values an object is found by. Must be pure, must not throw. */
   indexers?: Record<string, (object: T) => readonly string[]>;
   /** Where the exceptions of change handlers go; by default they end the process as uncaught. */
@@ -242,7 +247,7 @@ export interface StoreOptions<T extends KubeObject> {
 }
 
 /** `old` alone: removed; `new` alone: added; both: changed, or replaced by another object of the same name. */
-export interface Change<T extends KubeObject = KubeObject> {
+export interface StoreChange<T extends KubeObject = KubeObject> {
   readonly old?: T;
   readonly new?: T;
   readonly origin: ChangeOrigin;
@@ -251,9 +256,9 @@ export interface Change<T extends KubeObject = KubeObject> {
 /** Who told us: a (re)list, the watch, or our own write. */
 export type ChangeOrigin = 'list' | 'watch' | 'write';
 
-export type ChangeHandler<T extends KubeObject = KubeObject> = (change: Change<T>) => void;
+export type ChangeHandler<T extends KubeObject = KubeObject> = (change: StoreChange<T>) => void;
 
-export interface Listing<T extends KubeObject> {
+export interface StoreListing<T extends KubeObject> {
   /** An object as `slim` left it. `version` is that of the list, here and below. */
   add(object: T, version: string): void;
   /** Returns what was known when the list was asked for, where the list is of an earlier state. */
@@ -261,14 +266,14 @@ export interface Listing<T extends KubeObject> {
 }
 
 /** Compares two resource versions as decimal integers of any size. */
-export function isNewer(version: string, than: string): boolean {
+export function isNewerResourceVersion(version: string, than: string): boolean {
   return version.length === than.length ? version > than : version.length > than.length;
 }
 
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
 
 /** Leaves out what no reader needs and what is often half of an object. */
-export function stripNoise<T extends KubeObject>(object: T): T {
+export function stripUnusedMetadata<T extends KubeObject>(object: T): T {
   const { managedFields, ...metadata } = object.metadata;
   if (metadata.annotations?.[LAST_APPLIED] !== undefined) {
     const { [LAST_APPLIED]: _, ...annotations } = metadata.annotations;

@@ -1,15 +1,15 @@
-import { ApiError, type ApiReason } from '../../kube/errors.ts';
+import { ApiError, type ApiErrorReason } from '../../kube/errors.ts';
 
 /** What an error is about. */
-export interface Subject {
+export interface RequestSubject {
   /** `get deployments.apps openstack/keystone-api`. */
-  readonly what: string;
+  readonly description: string;
   /** Of a Secret: nothing that the server says about the contents may be repeated. */
   readonly isSecret: boolean;
 }
 
 /** metav1.Status, as far as we read it. */
-export interface Status {
+export interface KubeStatus {
   readonly message?: string;
   readonly reason?: string;
   readonly code?: number;
@@ -20,8 +20,13 @@ export interface Status {
 }
 
 /** Turns the body of a failed request, or the object of an ERROR event, into the error that it means. */
-export function errorFromStatus(subject: Subject, code: number, body: unknown, retryAfter?: string): ApiError {
-  const status: Status = isStatus(body) ? body : {};
+export function apiErrorFromStatus(
+  subject: RequestSubject,
+  code: number,
+  body: unknown,
+  retryAfter?: string,
+): ApiError {
+  const status: KubeStatus = isKubeStatus(body) ? body : {};
   const seconds = status.details?.retryAfterSeconds ?? Number(retryAfter ?? Number.NaN);
   const causes = (status.details?.causes ?? []).map(({ field, message, reason }) => ({
     field: field ?? '',
@@ -36,28 +41,35 @@ export function errorFromStatus(subject: Subject, code: number, body: unknown, r
   });
 }
 
-export function isStatus(body: unknown): body is Status {
+export function isKubeStatus(body: unknown): body is KubeStatus {
   return typeof body === 'object' && body !== null && 'kind' in body && body.kind === 'Status';
 }
 
 /** Who did not let it in: this much of a sentence is the server's own, and tells nothing of the object's contents. */
-const harmless =
+const safeMessagePattern =
   /exceeded quota: [-\w., :=/]+|failed calling webhook "[-\w.]+"|admission webhook "[-\w.]+" denied the request|ValidatingAdmissionPolicy '[-\w.]+' with binding '[-\w.]+' denied request/;
 
 /** Some servers answer with the whole object in words. */
-const LONGEST_MESSAGE = 1_000;
+const MAX_MESSAGE_LENGTH = 1_000;
 
-function messageOf(subject: Subject, code: number, status: Status, causes: readonly { field: string }[]): string {
+function messageOf(
+  subject: RequestSubject,
+  code: number,
+  status: KubeStatus,
+  causes: readonly { field: string }[],
+): string {
   if (subject.isSecret) {
     const fields = causes.map((cause) => cause.field).filter((field) => field !== '');
-    const said = [fields.join(', '), harmless.exec(status.message ?? '')?.[0] ?? ''].filter((text) => text !== '');
-    return `${subject.what}: ${code} ${status.reason ?? ''} ${said.join('; ')}`.trim();
+    const safeParts = [fields.join(', '), safeMessagePattern.exec(status.message ?? '')?.[0] ?? ''].filter(
+      (text) => text !== '',
+    );
+    return `${subject.description}: ${code} ${status.reason ?? ''} ${safeParts.join('; ')}`.trim();
   }
-  const said = status.message ?? `the API server returned HTTP status ${code}`;
-  return `${subject.what}: ${said.length > LONGEST_MESSAGE ? `${said.slice(0, LONGEST_MESSAGE)}…` : said}`;
+  const message = status.message ?? `the API server returned HTTP status ${code}`;
+  return `${subject.description}: ${message.length > MAX_MESSAGE_LENGTH ? `${message.slice(0, MAX_MESSAGE_LENGTH)}…` : message}`;
 }
 
-function reasonOf(code: number, reason: string | undefined): ApiReason {
+function reasonOf(code: number, reason: string | undefined): ApiErrorReason {
   switch (code) {
     case 401:
       return 'Unauthorized';

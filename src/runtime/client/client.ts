@@ -16,17 +16,17 @@ import { ApiError } from '../../kube/errors.ts';
 import {
   apiVersionOf,
   refOf,
-  resourceName,
+  qualifiedResourceName,
   type KubeObject,
   type ObjectRef,
   type ResourceType,
 } from '../../kube/object.ts';
 import { sleep, type Clock } from '../../kube/ports.ts';
-import { errorFromStatus, isStatus, type Subject } from './api-status.ts';
-import type { KubeAccess } from './config.ts';
-import { openConnections, retire, type Connections } from './connections.ts';
-import type { Tls } from './credentials.ts';
-import { jsonLines } from './json-lines.ts';
+import { apiErrorFromStatus, isKubeStatus, type RequestSubject } from './api-status.ts';
+import type { KubeConnectionConfig } from './config.ts';
+import { createConnectionPools, drainConnectionPools, type ConnectionPools } from './connections.ts';
+import type { ClientTlsOptions } from './credentials.ts';
+import { parseJsonLines } from './json-lines.ts';
 import { readJsonList } from './json-list.ts';
 
 /**
@@ -34,38 +34,38 @@ import { readJsonList } from './json-list.ts';
  * Nothing is tried twice here. A request that an abort or a timeout ends may still have been carried out.
  */
 export class HttpKubeClient implements KubeClient {
-  readonly #access: KubeAccess;
+  readonly #access: KubeConnectionConfig;
   readonly #options: HttpKubeClientOptions;
   readonly #server: URL;
-  #connections: Connections | undefined;
+  #connections: ConnectionPools | undefined;
 
-  constructor(access: KubeAccess, options: HttpKubeClientOptions) {
+  constructor(access: KubeConnectionConfig, options: HttpKubeClientOptions) {
     this.#access = access;
     this.#options = options;
     this.#server = new URL(access.server);
   }
 
   get<T extends KubeObject>(type: ResourceType, ref: ObjectRef, options: GetOptions = {}): Promise<T> {
-    const query = { resourceVersion: options.isCached === true ? '0' : undefined };
-    return this.#json<T>({ verb: 'get', type, ref, query }, options);
+    const query = { resourceVersion: options.allowStale === true ? '0' : undefined };
+    return this.#requestJson<T>({ verb: 'get', type, ref, query }, options);
   }
 
   async list<T extends KubeObject>(type: ResourceType, options: ListOptions = {}): Promise<KubeList<T>> {
-    const { namespace, labelSelector, fieldSelector, limit, continue: from, each } = options;
-    const query = { labelSelector, fieldSelector, limit, continue: from };
-    const call: Call = { verb: 'list', type, namespace, query };
+    const { namespace, labelSelector, fieldSelector, limit, continue: continueToken, transformItem } = options;
+    const query = { labelSelector, fieldSelector, limit, continue: continueToken };
+    const call: ApiCall = { verb: 'list', type, namespace, query };
     // The server leaves these out of the items of built-in types.
     const kind = { apiVersion: apiVersionOf(type), kind: type.kind };
     const items: T[] = [];
-    const take = (item: unknown): void => {
-      const whole = Object.assign(item as T, kind);
-      const kept = each === undefined ? whole : each(whole);
-      if (kept !== undefined) items.push(kept as T);
+    const onItem = (item: unknown): void => {
+      const object = Object.assign(item as T, kind);
+      const transformed = transformItem === undefined ? object : transformItem(object);
+      if (transformed !== undefined) items.push(transformed as T);
     };
-    const { shell, bytes } = await this.#answer(call, options, (body, deadline) =>
-      readJsonList(heard(body, deadline, this.#options.clock), take),
+    const { envelope, bytes } = await this.#request(call, options, (body, deadline) =>
+      readJsonList(readCooperatively(body, deadline, this.#options.clock), onItem),
     );
-    return { ...(shell as KubeList<T>), items, bytes };
+    return { ...(envelope as KubeList<T>), items, bytes };
   }
 
   async *watch<T extends KubeObject>(type: ResourceType, options: WatchOptions): AsyncGenerator<WatchEvent<T>, void> {
@@ -78,16 +78,16 @@ export class HttpKubeClient implements KubeClient {
       resourceVersion,
       timeoutSeconds,
     };
-    const call: Call = { verb: 'watch', type, namespace, query };
+    const call: ApiCall = { verb: 'watch', type, namespace, query };
     const deadline = startDeadline(this.#options.clock, this.#timeoutMs, options.signal);
     try {
       const { body } = await this.#send(call, deadline.signal);
-      deadline.lift();
-      for await (const line of jsonLines(body)) yield eventFrom<T>(call, line as RawEvent<T>);
+      deadline.cancelTimeout();
+      for await (const line of parseJsonLines(body)) yield toWatchEvent<T>(call, line as RawEvent<T>);
     } catch (error) {
-      if (options.signal?.aborted !== true) throw explain(call, error, deadline);
+      if (options.signal?.aborted !== true) throw toApiError(call, error, deadline);
     } finally {
-      deadline.end();
+      deadline.dispose();
     }
   }
 
@@ -117,12 +117,15 @@ export class HttpKubeClient implements KubeClient {
   async delete(type: ResourceType, ref: ObjectRef, options: DeleteOptions = {}): Promise<void> {
     const { propagationPolicy, preconditions } = options;
     const body = { apiVersion: 'v1', kind: 'DeleteOptions', propagationPolicy, preconditions };
-    await this.#json({ verb: 'delete', type, ref, body }, options);
+    await this.#requestJson({ verb: 'delete', type, ref, body }, options);
   }
 
   /** The same server, asked by who has this token: nothing goes along by which this client is let in. Close it. */
-  as(token: string): HttpKubeClient {
-    return new HttpKubeClient({ ...this.#access, credentials: this.#access.credentials.of({ token }) }, this.#options);
+  withToken(token: string): HttpKubeClient {
+    return new HttpKubeClient(
+      { ...this.#access, credentials: this.#access.credentials.forUser({ token }) },
+      this.#options,
+    );
   }
 
   /** Ends the watches and lets the requests under way finish. */
@@ -134,17 +137,17 @@ export class HttpKubeClient implements KubeClient {
     return this.#options.timeoutMs ?? 30_000;
   }
 
-  #write<R>(call: Call, { subresource, dryRun, ...options }: WriteOptions): Promise<R> {
+  #write<R>(call: ApiCall, { subresource, dryRun, ...options }: WriteOptions): Promise<R> {
     const query = { ...call.query, fieldManager: FIELD_MANAGER, dryRun: dryRun === true ? 'All' : undefined };
-    return this.#json<R>({ ...call, subresource, query }, options);
+    return this.#requestJson<R>({ ...call, subresource, query }, options);
   }
 
-  #json<R>(call: Call, options: CallOptions): Promise<R> {
-    return this.#answer(call, options, async (body) => JSON.parse(await body.text()) as R);
+  #requestJson<R>(call: ApiCall, options: CallOptions): Promise<R> {
+    return this.#request(call, options, async (body) => JSON.parse(await body.text()) as R);
   }
 
-  async #answer<R>(
-    call: Call,
+  async #request<R>(
+    call: ApiCall,
     options: CallOptions,
     read: (body: Dispatcher.ResponseData['body'], deadline: Deadline) => Promise<R>,
   ): Promise<R> {
@@ -154,25 +157,25 @@ export class HttpKubeClient implements KubeClient {
       return await read(body, deadline).catch((error: unknown) => {
         // The SyntaxError is dropped: it quotes the text.
         throw error instanceof SyntaxError
-          ? new ApiError('ServerError', `${subjectOf(call).what}: the response is not valid JSON`)
+          ? new ApiError('ServerError', `${subjectOf(call).description}: the response is not valid JSON`)
           : error;
       });
     } catch (error) {
-      throw explain(call, error, deadline);
+      throw toApiError(call, error, deadline);
     } finally {
-      deadline.end();
+      deadline.dispose();
     }
   }
 
   /** Resolves when the head of a good answer is there; what it throws may be anything. */
-  async #send(call: Call, signal: AbortSignal): Promise<Dispatcher.ResponseData> {
+  async #send(call: ApiCall, signal: AbortSignal): Promise<Dispatcher.ResponseData> {
     const { clock, onRequest, userAgent } = this.#options;
     const { method, contentType } = VERBS[call.verb];
     const startedAt = clock.monotonic();
     let code = 0;
     try {
       const { headers, tls } = await this.#access.credentials.get();
-      const { forRequests, forWatches } = this.#connectionsWith(tls);
+      const { forRequests, forWatches } = this.#getConnections(tls);
       const response = await request.call(call.verb === 'watch' ? forWatches : forRequests, {
         origin: this.#server.origin,
         path: this.#server.pathname.replace(/\/$/, '') + pathOf(call),
@@ -191,14 +194,14 @@ export class HttpKubeClient implements KubeClient {
       if (code === 401) this.#access.credentials.expire();
       const retryAfter = response.headers['retry-after'];
       const text = await response.body.text();
-      throw errorFromStatus(subjectOf(call), code, parseOrUndefined(text), retryAfter?.toString());
+      throw apiErrorFromStatus(subjectOf(call), code, parseOrUndefined(text), retryAfter?.toString());
     } finally {
       const durationMs = clock.monotonic() - startedAt;
       onRequest?.({
         verb: call.verb,
         method,
         host: this.#server.host,
-        resource: resourceName(call.type),
+        resource: qualifiedResourceName(call.type),
         code,
         durationMs,
       });
@@ -206,10 +209,10 @@ export class HttpKubeClient implements KubeClient {
   }
 
   /** New connections when the certificates have changed; what is under way ends on the old ones. */
-  #connectionsWith(tls: Tls): Connections {
+  #getConnections(tls: ClientTlsOptions): ConnectionPools {
     if (this.#connections?.tls === tls) return this.#connections;
-    if (this.#connections !== undefined) retire(this.#connections);
-    this.#connections = openConnections(tls, this.#access.proxy, this.#options.connections ?? 32);
+    if (this.#connections !== undefined) drainConnectionPools(this.#connections);
+    this.#connections = createConnectionPools(tls, this.#access.proxy, this.#options.connections ?? 32);
     return this.#connections;
   }
 }
@@ -222,11 +225,11 @@ export interface HttpKubeClientOptions {
   readonly timeoutMs?: number;
   readonly userAgent?: string;
   /** Told once of each request, when the head of the answer is there or nothing will come. */
-  readonly onRequest?: (request: RequestInfo) => void;
+  readonly onRequest?: (request: ApiRequestInfo) => void;
 }
 
-export interface RequestInfo {
-  readonly verb: Verb;
+export interface ApiRequestInfo {
+  readonly verb: ApiVerb;
   readonly method: string;
   readonly host: string;
   /** `deployments.apps` */
@@ -236,11 +239,11 @@ export interface RequestInfo {
   readonly durationMs: number;
 }
 
-export type Verb = keyof typeof VERBS;
+export type ApiVerb = keyof typeof VERBS;
 
 /** What is sent; the caller's part of it. */
-interface Call {
-  readonly verb: Verb;
+interface ApiCall {
+  readonly verb: ApiVerb;
   readonly type: ResourceType;
   /** Absent: all of them, in `namespace` or everywhere. */
   readonly ref?: ObjectRef;
@@ -264,7 +267,7 @@ const VERBS = {
   delete: { method: 'DELETE', contentType: 'application/json' },
 } as const;
 
-function pathOf({ verb, type, ref, namespace = ref?.namespace, subresource, query = {} }: Call): string {
+function pathOf({ verb, type, ref, namespace = ref?.namespace, subresource, query = {} }: ApiCall): string {
   const parts = [type.group === '' ? 'api' : 'apis', ...apiVersionOf(type).split('/')];
   if (type.namespaced && namespace !== undefined) parts.push('namespaces', namespace);
   parts.push(type.plural);
@@ -278,10 +281,10 @@ function pathOf({ verb, type, ref, namespace = ref?.namespace, subresource, quer
   return search.size === 0 ? path : `${path}?${search}`;
 }
 
-function subjectOf({ verb, type, ref, namespace = ref?.namespace }: Call): Subject {
-  const where = [namespace, ref?.name].filter((part) => part !== undefined).join('/');
+function subjectOf({ verb, type, ref, namespace = ref?.namespace }: ApiCall): RequestSubject {
+  const target = [namespace, ref?.name].filter((part) => part !== undefined).join('/');
   return {
-    what: `${verb} ${resourceName(type)} ${where}`.trim(),
+    description: `${verb} ${qualifiedResourceName(type)} ${target}`.trim(),
     isSecret: type.group === '' && type.kind === 'Secret',
   };
 }
@@ -291,7 +294,7 @@ interface RawEvent<T> {
   readonly object: T;
 }
 
-function eventFrom<T extends KubeObject>(call: Call, { type, object }: RawEvent<T>): WatchEvent<T> {
+function toWatchEvent<T extends KubeObject>(call: ApiCall, { type, object }: RawEvent<T>): WatchEvent<T> {
   switch (type) {
     case 'ADDED':
     case 'MODIFIED':
@@ -301,10 +304,13 @@ function eventFrom<T extends KubeObject>(call: Call, { type, object }: RawEvent<
       return { type, resourceVersion: object.metadata.resourceVersion ?? '0' };
     case 'ERROR': {
       const status: unknown = object;
-      throw errorFromStatus(subjectOf(call), isStatus(status) ? (status.code ?? 500) : 500, status);
+      throw apiErrorFromStatus(subjectOf(call), isKubeStatus(status) ? (status.code ?? 500) : 500, status);
     }
     default:
-      throw new ApiError('ServerError', `${subjectOf(call).what}: received a watch event of unknown type ${type}`);
+      throw new ApiError(
+        'ServerError',
+        `${subjectOf(call).description}: received a watch event of unknown type ${type}`,
+      );
   }
 }
 
@@ -323,9 +329,9 @@ interface Deadline {
   /** Something came: the time begins anew. */
   extend(): void;
   /** Time does not matter any more; the outer signal still does. */
-  lift(): void;
+  cancelTimeout(): void;
   /** Lets go of the outer signal too. */
-  end(): void;
+  dispose(): void;
 }
 
 /** A signal that aborts with the outer one, or when `ms` have passed. */
@@ -333,12 +339,12 @@ function startDeadline(clock: Clock, ms: number, outer: AbortSignal | undefined)
   const controller = new AbortController();
   const abort = (): void => controller.abort();
   let hasPassed = false;
-  const arm = (): (() => void) =>
+  const startTimer = (): (() => void) =>
     clock.after(ms, () => {
       hasPassed = true;
       abort();
     });
-  let cancel = arm();
+  let cancel = startTimer();
   if (outer?.aborted === true) abort();
   outer?.addEventListener('abort', abort, { once: true });
   return {
@@ -346,10 +352,10 @@ function startDeadline(clock: Clock, ms: number, outer: AbortSignal | undefined)
     hasPassed: () => hasPassed,
     extend: () => {
       cancel();
-      cancel = arm();
+      cancel = startTimer();
     },
-    lift: () => cancel(),
-    end: () => {
+    cancelTimeout: () => cancel(),
+    dispose: () => {
       cancel();
       outer?.removeEventListener('abort', abort);
     },
@@ -357,13 +363,13 @@ function startDeadline(clock: Clock, ms: number, outer: AbortSignal | undefined)
 }
 
 /** Of a list, so much is read before others have a turn: some milliseconds' worth. */
-const turnBytes = 32_768;
+const yieldAfterBytes = 32_768;
 
 /**
  * A list may be long: what counts is that more of it comes. Where it comes faster than it is read, a megabyte of it would be
  * read in one turn of the event loop, while the Lease and the probes wait.
  */
-async function* heard(
+async function* readCooperatively(
   chunks: AsyncIterable<Uint8Array>,
   deadline: Deadline,
   clock: Clock,
@@ -373,20 +379,20 @@ async function* heard(
     deadline.extend();
     yield chunk;
     bytes += chunk.length;
-    if (bytes < turnBytes) continue;
+    if (bytes < yieldAfterBytes) continue;
     bytes = 0;
     await sleep(clock, 0);
   }
 }
 
 /** Everything that is not an answer of the server becomes Timeout or Network. */
-function explain(call: Call, error: unknown, deadline: Deadline): ApiError {
+function toApiError(call: ApiCall, error: unknown, deadline: Deadline): ApiError {
   if (error instanceof ApiError) return error;
-  const { what } = subjectOf(call);
-  if (deadline.hasPassed()) return new ApiError('Timeout', `${what}: the request timed out`);
-  if (deadline.signal.aborted) return new ApiError('Network', `${what}: the request was canceled`);
+  const { description } = subjectOf(call);
+  if (deadline.hasPassed()) return new ApiError('Timeout', `${description}: the request timed out`);
+  if (deadline.signal.aborted) return new ApiError('Network', `${description}: the request was canceled`);
   if (error instanceof SyntaxError)
-    return new ApiError('Network', `${what}: the watch stream ended in the middle of an event`);
+    return new ApiError('Network', `${description}: the watch stream ended in the middle of an event`);
   const { code, message } = error as NodeJS.ErrnoException;
-  return new ApiError('Network', `${what}: ${message || code}`, { cause: error });
+  return new ApiError('Network', `${description}: ${message || code}`, { cause: error });
 }

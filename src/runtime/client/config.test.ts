@@ -63,10 +63,10 @@ describe('loadKubeConfig', () => {
     for (const [name, text] of Object.entries({ 'ca.crt': 'CA', token: 'T', namespace: 'ns\n' }))
       await write(name, text);
     const pod = { KUBERNETES_SERVICE_HOST: '10.0.0.1', KUBERNETES_SERVICE_PORT: '443' };
-    const given = { clock, kubeconfig: join(dir, 'config'), serviceAccountDir: dir };
+    const options = { clock, kubeconfig: join(dir, 'config'), serviceAccountDir: dir };
     const env = { ...pod, KUBECONFIG: join(dir, 'env') };
 
-    expect((await loadKubeConfig({ ...given, env })).server).toBe('http://given');
+    expect((await loadKubeConfig({ ...options, env })).server).toBe('http://given');
     expect((await loadKubeConfig({ clock, serviceAccountDir: dir, env })).server).toBe('http://env');
     expect((await loadKubeConfig({ clock, serviceAccountDir: dir, env: pod })).server).toBe('https://10.0.0.1:443');
     await expect(loadKubeConfig({ clock, env: { HOME: dir } })).rejects.toThrow(join(dir, '.kube', 'config'));

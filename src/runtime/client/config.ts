@@ -4,13 +4,13 @@ import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { parse } from 'yaml';
 import type { Clock } from '../../kube/ports.ts';
-import { Credentials, type Cluster, type User } from './credentials.ts';
+import { KubeCredentials, type KubeconfigCluster, type KubeconfigUser } from './credentials.ts';
 
 /**
  * Where the API server is and how to be let in. Looked for in this order: `kubeconfig`, KUBECONFIG, the ServiceAccount
  * of the Pod we run in, ~/.kube/config. Throws, naming the file, when there is none or it makes no sense.
  */
-export async function loadKubeConfig(options: KubeConfigOptions): Promise<KubeAccess> {
+export async function loadKubeConfig(options: KubeConfigOptions): Promise<KubeConnectionConfig> {
   const env = options.env ?? process.env;
   const files = (options.kubeconfig ?? env['KUBECONFIG'] ?? '').split(delimiter).filter((file) => file !== '');
   if (files.length > 0) return fromFiles(files, options);
@@ -28,65 +28,70 @@ export interface KubeConfigOptions {
   readonly serviceAccountDir?: string;
 }
 
-export interface KubeAccess {
+export interface KubeConnectionConfig {
   /** URL without a slash at its end. */
   readonly server: string;
   /** The namespace of the context, or of the Pod we run in. */
   readonly namespace: string | undefined;
   /** URL of an HTTP proxy. */
   readonly proxy: string | undefined;
-  readonly credentials: Credentials;
+  readonly credentials: KubeCredentials;
 }
 
 async function fromServiceAccount(
   env: Readonly<Record<string, string | undefined>>,
   options: KubeConfigOptions,
-): Promise<KubeAccess> {
+): Promise<KubeConnectionConfig> {
   const dir = options.serviceAccountDir ?? '/var/run/secrets/kubernetes.io/serviceaccount';
   const host = env['KUBERNETES_SERVICE_HOST']!;
   const server = `https://${isIPv6(host) ? `[${host}]` : host}:${env['KUBERNETES_SERVICE_PORT'] ?? '443'}`;
   const namespace = (await readFile(join(dir, 'namespace'), 'utf8')).trim();
   const cluster = { server, 'certificate-authority': join(dir, 'ca.crt') };
-  return accessTo(cluster, { tokenFile: join(dir, 'token') }, namespace, options.clock);
+  return buildConnectionConfig(cluster, { tokenFile: join(dir, 'token') }, namespace, options.clock);
 }
 
-async function fromFiles(files: readonly string[], options: KubeConfigOptions): Promise<KubeAccess> {
+async function fromFiles(files: readonly string[], options: KubeConfigOptions): Promise<KubeConnectionConfig> {
   const configs = await Promise.all(files.map(readConfig));
-  const where = files.join(delimiter);
+  const fileList = files.join(delimiter);
   const current = options.context ?? configs.map((config) => config['current-context']).find(Boolean);
-  if (!current) throw new Error(`kubeconfig ${where}: current-context is not set`);
-  const context = named('context', current);
-  const cluster = named('cluster', context.cluster);
-  const user = context.user ? named('user', context.user) : {};
-  return accessTo(cluster, user, context.namespace, options.clock);
+  if (!current) throw new Error(`kubeconfig ${fileList}: current-context is not set`);
+  const context = findEntry('context', current);
+  const cluster = findEntry('cluster', context.cluster);
+  const user = context.user ? findEntry('user', context.user) : {};
+  return buildConnectionConfig(cluster, user, context.namespace, options.clock);
 
-  function named<K extends 'context' | 'cluster' | 'user'>(kind: K, name: string): Entry[K] {
+  function findEntry<K extends 'context' | 'cluster' | 'user'>(kind: K, name: string): Entry[K] {
     const entries = configs.flatMap((config): Partial<Entry & { name: string }>[] => config[`${kind}s`] ?? []);
     const found = entries.find((entry) => entry.name === name)?.[kind];
-    if (found === undefined) throw new Error(`kubeconfig ${where}: ${kind} ${name} does not exist`);
+    if (found === undefined) throw new Error(`kubeconfig ${fileList}: ${kind} ${name} does not exist`);
     return found as Entry[K];
   }
 }
 
-function accessTo(cluster: Cluster, user: User, namespace: string | undefined, clock: Clock): KubeAccess {
+function buildConnectionConfig(
+  cluster: KubeconfigCluster,
+  user: KubeconfigUser,
+  namespace: string | undefined,
+  clock: Clock,
+): KubeConnectionConfig {
   return {
     server: cluster.server.replace(/(?<!\/)\/+$/, ''),
     namespace: namespace || undefined,
     proxy: cluster['proxy-url'] || undefined,
-    credentials: new Credentials(cluster, user, clock),
+    credentials: new KubeCredentials(cluster, user, clock),
   };
 }
 
 interface Entry {
-  cluster: Cluster;
-  user: User;
+  cluster: KubeconfigCluster;
+  user: KubeconfigUser;
   context: { cluster: string; user?: string; namespace?: string };
 }
 
 interface ConfigFile {
   'current-context'?: string;
-  clusters?: { name: string; cluster: Cluster }[];
-  users?: { name: string; user: User }[];
+  clusters?: { name: string; cluster: KubeconfigCluster }[];
+  users?: { name: string; user: KubeconfigUser }[];
   contexts?: { name: string; context: Entry['context'] }[];
 }
 

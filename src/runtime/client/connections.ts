@@ -1,21 +1,25 @@
 import type { Dispatcher } from 'undici';
 import Agent from 'undici/lib/dispatcher/agent.js';
 import ProxyAgent from 'undici/lib/dispatcher/proxy-agent.js';
-import type { Tls } from './credentials.ts';
+import type { ClientTlsOptions } from './credentials.ts';
 
 /** Kept connections to one server with one set of certificates. */
-export interface Connections {
-  readonly tls: Tls;
+export interface ConnectionPools {
+  readonly tls: ClientTlsOptions;
   /** Bounded; those who come later wait. */
   readonly forRequests: Dispatcher;
   /** One each, for as long as the watch lasts. */
   readonly forWatches: Dispatcher;
 }
 
-export function openConnections(tls: Tls, proxy: string | undefined, limit: number): Connections {
-  return { tls, forRequests: agentFor(limit), forWatches: agentFor(undefined) };
+export function createConnectionPools(
+  tls: ClientTlsOptions,
+  proxy: string | undefined,
+  limit: number,
+): ConnectionPools {
+  return { tls, forRequests: createAgent(limit), forWatches: createAgent(undefined) };
 
-  function agentFor(connections: number | undefined): Dispatcher {
+  function createAgent(connections: number | undefined): Dispatcher {
     // HTTP/2, which undici 8 would take unasked, costs more than it saves here.
     const connect = { ...tls, allowH2: false, timeout: 10_000, keepAlive: true, keepAliveInitialDelay: 30_000 };
     const options = {
@@ -32,7 +36,7 @@ export function openConnections(tls: Tls, proxy: string | undefined, limit: numb
 }
 
 /** What is under way ends in its own time. */
-export function retire(connections: Connections): void {
+export function drainConnectionPools(connections: ConnectionPools): void {
   for (const agent of [connections.forRequests, connections.forWatches]) {
     agent.close().catch(() => {
       // It was closed already.

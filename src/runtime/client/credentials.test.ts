@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
-import { Credentials, type User } from './credentials.ts';
+import { KubeCredentials, type KubeconfigUser } from './credentials.ts';
 
 let dir: string;
 let clock: VirtualClock;
@@ -16,11 +16,11 @@ afterEach(() => rm(dir, { recursive: true }));
 
 const server = 'https://server';
 const file = (name: string) => join(dir, name);
-const authorization = async (credentials: Credentials) => (await credentials.get()).headers['Authorization'];
+const authorization = async (credentials: KubeCredentials) => (await credentials.get()).headers['Authorization'];
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 
 describe('Credentials', () => {
-  it.each<{ what: string; user: User; headers: Record<string, string> }>([
+  it.each<{ what: string; user: KubeconfigUser; headers: Record<string, string> }>([
     { what: 'a token', user: { token: 't' }, headers: { Authorization: 'Bearer t' } },
     { what: 'a password', user: { username: 'a', password: 'b' }, headers: { Authorization: 'Basic YTpi' } },
     {
@@ -30,7 +30,7 @@ describe('Credentials', () => {
     },
     { what: 'nothing', user: {}, headers: {} },
   ])('shows $what', async ({ user, headers }) => {
-    expect(await new Credentials({ server }, user, clock).get()).toEqual({ headers, tls: {} });
+    expect(await new KubeCredentials({ server }, user, clock).get()).toEqual({ headers, tls: {} });
   });
 
   it('reads certificates from data and from files', async () => {
@@ -42,13 +42,13 @@ describe('Credentials', () => {
       'insecure-skip-tls-verify': true,
     };
     const user = { 'client-certificate-data': base64('CERT'), 'client-key': file('key.pem') };
-    const { tls } = await new Credentials(cluster, user, clock).get();
+    const { tls } = await new KubeCredentials(cluster, user, clock).get();
     expect(tls).toEqual({ ca: 'CA', cert: 'CERT', key: 'KEY', servername: 'kubernetes', rejectUnauthorized: false });
   });
 
   it('reads a token file again after a minute', async () => {
     await writeFile(file('token'), 'one');
-    const credentials = new Credentials({ server }, { tokenFile: file('token') }, clock);
+    const credentials = new KubeCredentials({ server }, { tokenFile: file('token') }, clock);
     expect(await authorization(credentials)).toBe('Bearer one');
     await writeFile(file('token'), 'two');
     await clock.advance(59_999);
@@ -59,7 +59,7 @@ describe('Credentials', () => {
 
   it('reads again at once when the server has refused', async () => {
     await writeFile(file('token'), 'one');
-    const credentials = new Credentials({ server }, { tokenFile: file('token') }, clock);
+    const credentials = new KubeCredentials({ server }, { tokenFile: file('token') }, clock);
     await credentials.get();
     await writeFile(file('token'), 'two');
     credentials.expire();
@@ -68,19 +68,19 @@ describe('Credentials', () => {
 
   it('uses the last token on while the file cannot be read, but fails when there never was one', async () => {
     await writeFile(file('token'), 'one');
-    const credentials = new Credentials({ server }, { tokenFile: file('token') }, clock);
+    const credentials = new KubeCredentials({ server }, { tokenFile: file('token') }, clock);
     await credentials.get();
     await rm(file('token'));
     await clock.advance(60_000);
     expect(await authorization(credentials)).toBe('Bearer one');
     await writeFile(file('token'), 'two');
     expect(await authorization(credentials)).toBe('Bearer two');
-    await expect(new Credentials({ server }, { tokenFile: file('absent') }, clock).get()).rejects.toThrow('ENOENT');
+    await expect(new KubeCredentials({ server }, { tokenFile: file('absent') }, clock).get()).rejects.toThrow('ENOENT');
   });
 
   it('gives the same tls object until a certificate changes', async () => {
     await writeFile(file('ca'), 'one');
-    const credentials = new Credentials({ server, 'certificate-authority': file('ca') }, {}, clock);
+    const credentials = new KubeCredentials({ server, 'certificate-authority': file('ca') }, {}, clock);
     const { tls } = await credentials.get();
     credentials.expire();
     expect((await credentials.get()).tls).toBe(tls);
@@ -96,7 +96,7 @@ describe('Credentials', () => {
       command: process.execPath,
       args: ['-e', `console.log(${JSON.stringify(JSON.stringify({ status }))})`],
     };
-    expect(await new Credentials({ server }, { exec }, clock).get()).toEqual({
+    expect(await new KubeCredentials({ server }, { exec }, clock).get()).toEqual({
       headers: { Authorization: 'Bearer from-exec' },
       tls: { cert: 'CERT', key: 'KEY' },
     });
@@ -104,6 +104,6 @@ describe('Credentials', () => {
 
   it('leaves legacy auth providers to client-node', async () => {
     const user = { 'auth-provider': { name: 'gcp', config: { 'access-token': 'from-provider' } } };
-    expect(await authorization(new Credentials({ server }, user, clock))).toBe('Bearer from-provider');
+    expect(await authorization(new KubeCredentials({ server }, user, clock))).toBe('Bearer from-provider');
   });
 });

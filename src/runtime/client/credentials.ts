@@ -6,15 +6,15 @@ import type { Clock } from '../../kube/ports.ts';
  * What to show the API server, and how to know it, as a kubeconfig says it. Files are read again every minute, for
  * tokens and certificates rotate; when that fails the last ones are used on, and the next call tries again.
  */
-export class Credentials {
-  readonly #cluster: Cluster;
-  readonly #user: User;
+export class KubeCredentials {
+  readonly #cluster: KubeconfigCluster;
+  readonly #user: KubeconfigUser;
   readonly #clock: Clock;
-  readonly #authenticate: (into: RequestOptions) => Promise<void>;
-  #last: { identity: Identity; readAt: number } | undefined;
-  #reading: Promise<Identity> | undefined;
+  readonly #authenticate: (requestOptions: RequestOptions) => Promise<void>;
+  #cached: { identity: RequestCredentials; readAt: number } | undefined;
+  #reading: Promise<RequestCredentials> | undefined;
 
-  constructor(cluster: Cluster, user: User, clock: Clock) {
+  constructor(cluster: KubeconfigCluster, user: KubeconfigUser, clock: Clock) {
     this.#cluster = cluster;
     this.#user = user;
     this.#clock = clock;
@@ -22,65 +22,65 @@ export class Credentials {
   }
 
   /** `tls` is the same object as before unless something in it has changed. */
-  async get(): Promise<Identity> {
-    const last = this.#last;
-    if (last !== undefined && this.#clock.monotonic() - last.readAt < MAX_AGE_MS) return last.identity;
+  async get(): Promise<RequestCredentials> {
+    const cached = this.#cached;
+    if (cached !== undefined && this.#clock.monotonic() - cached.readAt < MAX_AGE_MS) return cached.identity;
     this.#reading ??= this.#read().finally(() => (this.#reading = undefined));
     try {
       return await this.#reading;
     } catch (error) {
-      if (last === undefined) throw error;
-      return last.identity;
+      if (cached === undefined) throw error;
+      return cached.identity;
     }
   }
 
   /** Somebody else's, for the same server. */
-  of(user: User): Credentials {
-    return new Credentials(this.#cluster, user, this.#clock);
+  forUser(user: KubeconfigUser): KubeCredentials {
+    return new KubeCredentials(this.#cluster, user, this.#clock);
   }
 
   /** The server refused them: the next `get` reads again. */
   expire(): void {
-    if (this.#last !== undefined) this.#last.readAt = -Infinity;
+    if (this.#cached !== undefined) this.#cached.readAt = -Infinity;
   }
 
-  async #read(): Promise<Identity> {
+  async #read(): Promise<RequestCredentials> {
     const cluster = this.#cluster;
     const user = this.#user;
     const [ca, cert, key, token] = await Promise.all([
-      fileOrData(cluster['certificate-authority'], cluster['certificate-authority-data']),
-      fileOrData(user['client-certificate'], user['client-certificate-data']),
-      fileOrData(user['client-key'], user['client-key-data']),
+      readFileOrBase64(cluster['certificate-authority'], cluster['certificate-authority-data']),
+      readFileOrBase64(user['client-certificate'], user['client-certificate-data']),
+      readFileOrBase64(user['client-key'], user['client-key-data']),
       user.tokenFile ? readFile(user.tokenFile, 'utf8') : user.token,
     ]);
-    const made: RequestOptions = { headers: {} };
-    await this.#authenticate(made);
-    const headers = { ...(made.headers as Record<string, string>) };
+    const authOptions: RequestOptions = { headers: {} };
+    await this.#authenticate(authOptions);
+    const headers = { ...(authOptions.headers as Record<string, string>) };
     if (user.username) headers['Authorization'] = `Basic ${btoa(`${user.username}:${user.password ?? ''}`)}`;
     if (token) headers['Authorization'] = `Bearer ${token.trim()}`;
     if (user.as) headers['Impersonate-User'] = user.as;
-    const tls: Tls = clean({
+    const tls: ClientTlsOptions = omitUndefined({
       ca,
-      cert: cert ?? made.cert?.toString(),
-      key: key ?? made.key?.toString(),
+      cert: cert ?? authOptions.cert?.toString(),
+      key: key ?? authOptions.key?.toString(),
       servername: cluster['tls-server-name'],
       rejectUnauthorized: cluster['insecure-skip-tls-verify'] === true ? false : undefined,
     });
-    const before = this.#last?.identity.tls;
-    const identity = { headers, tls: before !== undefined && isSame(before, tls) ? before : tls };
-    this.#last = { identity, readAt: this.#clock.monotonic() };
+    const previousTls = this.#cached?.identity.tls;
+    const identity = { headers, tls: previousTls !== undefined && isSameTls(previousTls, tls) ? previousTls : tls };
+    this.#cached = { identity, readAt: this.#clock.monotonic() };
     return identity;
   }
 }
 
 /** What goes with a request. */
-export interface Identity {
+export interface RequestCredentials {
   readonly headers: Readonly<Record<string, string>>;
-  readonly tls: Tls;
+  readonly tls: ClientTlsOptions;
 }
 
 /** PEM texts and the rest, as node:tls names them. */
-export interface Tls {
+export interface ClientTlsOptions {
   readonly ca?: string;
   readonly cert?: string;
   readonly key?: string;
@@ -89,7 +89,7 @@ export interface Tls {
 }
 
 /** `cluster` of a kubeconfig; paths are absolute. */
-export interface Cluster {
+export interface KubeconfigCluster {
   server: string;
   'certificate-authority'?: string;
   'certificate-authority-data'?: string;
@@ -99,7 +99,7 @@ export interface Cluster {
 }
 
 /** `user` of a kubeconfig; paths are absolute. */
-export interface User {
+export interface KubeconfigUser {
   token?: string;
   tokenFile?: string;
   username?: string;
@@ -120,42 +120,43 @@ const MAX_AGE_MS = 60_000;
  * The kinds of user that need a program or a token exchange: client-node does these, and is loaded only for them.
  * Its exec_auth module costs 9 MB of memory; the whole, with the legacy `auth-provider`s, 84 MB.
  */
-function authenticatorFor(user: User): (into: RequestOptions) => Promise<void> {
+function authenticatorFor(user: KubeconfigUser): (requestOptions: RequestOptions) => Promise<void> {
   if (user.exec !== undefined) {
-    const loaded = once(async () => {
+    const load = once(async () => {
       const { ExecAuth } = await import('@kubernetes/client-node/dist/exec_auth.js');
       return new ExecAuth();
     });
-    return async (into) => (await loaded()).applyAuthentication({ name: 'user', exec: user.exec }, into);
+    return async (requestOptions) =>
+      (await load()).applyAuthentication({ name: 'user', exec: user.exec }, requestOptions);
   }
   if (user['auth-provider'] !== undefined) {
-    const loaded = once(async () => {
+    const load = once(async () => {
       const { KubeConfig } = await import('@kubernetes/client-node/dist/config.js');
       const config = new KubeConfig();
       const cluster = { name: 'cluster', server: 'https://unused', skipTLSVerify: false };
       config.loadFromClusterAndUser(cluster, { name: 'user', authProvider: user['auth-provider'] });
       return config;
     });
-    return async (into) => (await loaded()).applyToHTTPSOptions(into);
+    return async (requestOptions) => (await load()).applyToHTTPSOptions(requestOptions);
   }
   return () => Promise.resolve();
 }
 
-function once<V>(make: () => Promise<V>): () => Promise<V> {
-  let made: Promise<V> | undefined;
-  return () => (made ??= make());
+function once<V>(create: () => Promise<V>): () => Promise<V> {
+  let promise: Promise<V> | undefined;
+  return () => (promise ??= create());
 }
 
-async function fileOrData(file: string | undefined, data: string | undefined): Promise<string | undefined> {
+async function readFileOrBase64(file: string | undefined, data: string | undefined): Promise<string | undefined> {
   if (data) return Buffer.from(data, 'base64').toString('utf8');
   return file ? readFile(file, 'utf8') : undefined;
 }
 
 /** Leaves out what is undefined. */
-function clean<V extends object>(object: V): { [K in keyof V]?: NonNullable<V[K]> } {
+function omitUndefined<V extends object>(object: V): { [K in keyof V]?: NonNullable<V[K]> } {
   return Object.fromEntries(Object.entries(object).filter(([, value]) => value !== undefined)) as never;
 }
 
-function isSame(a: Tls, b: Tls): boolean {
+function isSameTls(a: ClientTlsOptions, b: ClientTlsOptions): boolean {
   return JSON.stringify(a) === JSON.stringify(b);
 }

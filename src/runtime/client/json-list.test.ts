@@ -2,15 +2,15 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readJsonList } from './json-list.ts';
 
-async function* inPieces(text: string, size: number): AsyncGenerator<Uint8Array, void> {
+async function* toChunks(text: string, size: number): AsyncGenerator<Uint8Array, void> {
   const bytes = new TextEncoder().encode(text);
   for (let from = 0; from < bytes.length; from += size) yield await Promise.resolve(bytes.subarray(from, from + size));
 }
 
-async function read(text: string, size: number): Promise<{ items: unknown[]; shell: unknown; bytes: number }> {
+async function read(text: string, size: number): Promise<{ items: unknown[]; envelope: unknown; bytes: number }> {
   const items: unknown[] = [];
-  const { shell, bytes } = await readJsonList(inPieces(text, size), (item) => items.push(item));
-  return { items, shell, bytes };
+  const { envelope, bytes } = await readJsonList(toChunks(text, size), (item) => items.push(item));
+  return { items, envelope, bytes };
 }
 
 describe('readJsonList', () => {
@@ -25,10 +25,10 @@ describe('readJsonList', () => {
     await fc.assert(
       fc.asyncProperty(list, async ({ metadata, items, first, size }) => {
         const text = JSON.stringify(first ? { items, metadata } : { kind: 'SecretList', metadata, items });
-        const whole = JSON.parse(text) as { items: unknown[] };
+        const parsed = JSON.parse(text) as { items: unknown[] };
         expect(await read(text, size)).toEqual({
-          items: whole.items,
-          shell: { ...whole, items: [] },
+          items: parsed.items,
+          envelope: { ...parsed, items: [] },
           bytes: Buffer.byteLength(text),
         });
       }),

@@ -1,8 +1,8 @@
 import { Buffer } from 'node:buffer';
 
 /** What was read of a list: all of it but the items, and how many bytes it was in all. */
-export interface ReadList {
-  readonly shell: unknown;
+export interface JsonListResult {
+  readonly envelope: unknown;
   readonly bytes: number;
 }
 
@@ -12,9 +12,9 @@ export interface ReadList {
  */
 export async function readJsonList(
   chunks: AsyncIterable<Uint8Array>,
-  take: (element: unknown) => void,
-): Promise<ReadList> {
-  const shell: Uint8Array[] = [];
+  onElement: (element: unknown) => void,
+): Promise<JsonListResult> {
+  const envelope: Uint8Array[] = [];
   let element: Uint8Array[] = [];
   let bytes = 0;
   let depth = 0;
@@ -24,9 +24,9 @@ export async function readJsonList(
   for await (const chunk of chunks) {
     bytes += chunk.length;
     /** Where what is not kept yet begins. */
-    let from = 0;
-    for (let at = 0; at < chunk.length; at++) {
-      const byte = chunk[at];
+    let start = 0;
+    for (let index = 0; index < chunk.length; index++) {
+      const byte = chunk[index];
       if (isInString) {
         if (isEscaped) isEscaped = false;
         else if (byte === BACKSLASH) isEscaped = true;
@@ -37,27 +37,27 @@ export async function readJsonList(
         depth++;
         if (byte === OPEN_BRACKET && depth === 2) {
           isInList = true;
-          shell.push(chunk.subarray(from, at + 1));
+          envelope.push(chunk.subarray(start, index + 1));
         }
-        if (isInList && depth === 3) from = at;
+        if (isInList && depth === 3) start = index;
       } else if (byte === CLOSE_BRACE || byte === CLOSE_BRACKET) {
         depth--;
         if (isInList && depth === 2) {
-          element.push(chunk.subarray(from, at + 1));
-          take(parse(element));
+          element.push(chunk.subarray(start, index + 1));
+          onElement(parse(element));
           element = [];
         }
         if (isInList && depth === 1) {
           isInList = false;
-          from = at;
+          start = index;
         }
       }
     }
     // Between two elements there is a comma, which nobody needs.
-    if (!isInList) shell.push(chunk.subarray(from));
-    else if (depth > 2) element.push(chunk.subarray(from));
+    if (!isInList) envelope.push(chunk.subarray(start));
+    else if (depth > 2) element.push(chunk.subarray(start));
   }
-  return { shell: parse(shell), bytes };
+  return { envelope: parse(envelope), bytes };
 }
 
 function parse(parts: readonly Uint8Array[]): unknown {

@@ -4,16 +4,16 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { deployment, json, ref } from '../../../test/support/answering.ts';
+import { stubDeployment, sendJson, stubObjectRef } from '../../../test/support/answering.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { systemClock } from '../system.ts';
 import { HttpKubeClient } from './client.ts';
-import { Credentials } from './credentials.ts';
+import { KubeCredentials } from './credentials.ts';
 
 it('the client trusts the server by its CA, keeps its connection, and opens a new one when the CA has changed', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'tls-'));
   const tls = createServer({ cert: certificate, key: certificateKey }, (_request, response) =>
-    json(response, 200, deployment),
+    sendJson(response, 200, stubDeployment),
   );
   let handshakes = 0;
   tls.on('secureConnection', () => handshakes++);
@@ -22,26 +22,26 @@ it('the client trusts the server by its CA, keeps its connection, and opens a ne
     const ca = join(dir, 'ca.pem');
     await writeFile(ca, certificate);
     const url = `https://127.0.0.1:${(tls.address() as AddressInfo).port}`;
-    const credentials = new Credentials({ server: url, 'certificate-authority': ca }, {}, systemClock);
+    const credentials = new KubeCredentials({ server: url, 'certificate-authority': ca }, {}, systemClock);
     const access = { server: url, namespace: undefined, proxy: undefined, credentials };
     const client = new HttpKubeClient(access, { clock: systemClock, connections: 1 });
-    const rotate = async (to: string): Promise<void> => {
-      await writeFile(ca, to);
+    const rotate = async (pem: string): Promise<void> => {
+      await writeFile(ca, pem);
       credentials.expire();
     };
 
-    for (let i = 0; i < 20; i++) await client.get(Builtin.Deployment, ref);
+    for (let i = 0; i < 20; i++) await client.get(Builtin.Deployment, stubObjectRef);
     expect(handshakes).toBe(1);
 
-    await rotate(certificateOfAnother);
-    const error = await client.get(Builtin.Deployment, ref).catch((thrown: unknown) => thrown);
+    await rotate(otherCertificate);
+    const error = await client.get(Builtin.Deployment, stubObjectRef).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({
       reason: 'Network',
       message: expect.stringContaining('self-signed certificate') as string,
     });
 
-    await rotate(certificate + certificateOfAnother);
-    expect(await client.get(Builtin.Deployment, ref)).toEqual(deployment);
+    await rotate(certificate + otherCertificate);
+    expect(await client.get(Builtin.Deployment, stubObjectRef)).toEqual(stubDeployment);
     const count = (): Promise<number> => new Promise((resolve) => tls.getConnections((_error, all) => resolve(all)));
     await expect.poll(count, { timeout: 30_000 }).toBe(1);
     await client.close();
@@ -53,26 +53,29 @@ it('the client trusts the server by its CA, keeps its connection, and opens a ne
 });
 
 it('the client lets others have a turn while a long list comes faster than it is read', async () => {
-  const items = Array.from({ length: 4000 }, (_, at) => ({ metadata: { name: `n${at}` }, data: 'x'.repeat(1000) }));
+  const items = Array.from({ length: 4000 }, (_, index) => ({
+    metadata: { name: `n${index}` },
+    data: 'x'.repeat(1000),
+  }));
   const tls = createServer({ cert: certificate, key: certificateKey }, (_request, response) =>
-    json(response, 200, { metadata: { resourceVersion: '7' }, items }),
+    sendJson(response, 200, { metadata: { resourceVersion: '7' }, items }),
   );
   await new Promise<void>((resolve) => tls.listen(0, '127.0.0.1', resolve));
   const server = `https://127.0.0.1:${(tls.address() as AddressInfo).port}`;
-  const credentials = new Credentials({ server, 'certificate-authority-data': btoa(certificate) }, {}, systemClock);
+  const credentials = new KubeCredentials({ server, 'certificate-authority-data': btoa(certificate) }, {}, systemClock);
   const client = new HttpKubeClient(
     { server, namespace: undefined, proxy: undefined, credentials },
     { clock: systemClock },
   );
-  let [inThisTurn, most] = [0, 0];
+  let [itemsInTurn, maxPerTurn] = [0, 0];
   const each = (item: KubeObject): KubeObject => {
-    if (inThisTurn++ === 0) setImmediate(() => (inThisTurn = 0));
-    most = Math.max(most, inThisTurn);
+    if (itemsInTurn++ === 0) setImmediate(() => (itemsInTurn = 0));
+    maxPerTurn = Math.max(maxPerTurn, itemsInTurn);
     return item;
   };
   try {
-    expect((await client.list(Builtin.Secret, { each })).items).toHaveLength(4000);
-    expect(most).toBeLessThan(400);
+    expect((await client.list(Builtin.Secret, { transformItem: each })).items).toHaveLength(4000);
+    expect(maxPerTurn).toBeLessThan(400);
   } finally {
     await client.close();
     tls.close();
@@ -101,7 +104,7 @@ pJ28C7/M4I5ZSL8gOKTRE0Pfu/WhRANCAAQ1g+b0ll1QwzUP3Ioe+CEX2L22Cmla
 `;
 
 /** Of the same address, signed by itself. */
-const certificateOfAnother = `-----BEGIN CERTIFICATE-----
+const otherCertificate = `-----BEGIN CERTIFICATE-----
 MIIBTjCB9qADAgECAgEBMAoGCCqGSM49BAMCMA4xDDAKBgNVBAMMA3R3bzAgFw0y
 MDAxMDEwMDAwMDBaGA8yMTIwMDEwMTAwMDAwMFowDjEMMAoGA1UEAwwDdHdvMFkw
 EwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEGLRnQEB7wUFOi9Pjjjxlbja9vYHfvYEw

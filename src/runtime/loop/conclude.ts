@@ -1,78 +1,93 @@
 import { isDeepStrictEqual } from 'node:util';
-import { classify, isApiError } from '../../kube/errors.ts';
-import type { Ledger } from '../../machines/engine/ledger.ts';
-import { settledProof } from '../../machines/engine/settled.ts';
-import { outageAt, statusFor } from '../../machines/engine/status/status.ts';
-import { storedStatus } from '../../machines/engine/status/stored.ts';
-import { isCurrent } from './live.ts';
-import type { Look } from './look.ts';
-import { newsIn } from './news.ts';
-import { isOnlyWording } from './pace.ts';
-import type { Outcome, Run } from './run.ts';
+import { classifyError, isApiError } from '../../kube/errors.ts';
+import type { Checkpoint } from '../../machines/engine/ledger.ts';
+import { signCompletedImages } from '../../machines/engine/settled.ts';
+import { nextOutageCheckTime, buildStatus } from '../../machines/engine/status/status.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored.ts';
+import { isCachedResourceCurrent } from './live.ts';
+import type { ReconcileEvaluation } from './look.ts';
+import { eventsForStatusChange } from './news.ts';
+import { isMessageOnlyChange } from './pace.ts';
+import type { ReconcileResult, ReconcileState } from './run.ts';
 
 /** So many times in a row something is tried again without a word in the status: a fifth of a second of an old view, one lost answer. */
-function untold(broken: unknown): number {
-  if (classify(broken) === 'conflict') return 4;
-  return isApiError(broken, 'Network') ? 1 : 0;
+function maxSilentRetries(error: unknown): number {
+  if (classifyError(error) === 'conflict') return 4;
+  return isApiError(error, 'Network') ? 1 : 0;
 }
 
 /**
  * Tells what was reached: the status, where it is another, then Events. Nothing is told of a hitch: what was well is not
  * called less for a moment.
  */
-export async function conclude(run: Run, { cr, view: seen, decision }: Look): Promise<Outcome> {
-  const { context, kind, key, signal, passed, failure, broken } = run;
-  const { clock, recorder, hands, pace } = context;
-  if (isHitch(run)) return { result: 'again' };
-  const view = run.unwritten === undefined ? seen : { ...seen, ledger: run.unwritten };
-  const prove = (settled: Ledger['completed']): string => settledProof(hands.digest, cr, settled);
-  const status = statusFor(kind, cr, view, decision, clock.now(), passed, failure, prove);
-  const isNews = !isDeepStrictEqual(status, cr['status']);
-  const outageDue = outageAt(kind, cr, view, decision, status, clock.now(), failure);
-  const isOnlyWords = isNews && isOnlyWording(cr['status'], status, kind.declaration.mirrors);
+export async function updateStatus(
+  state: ReconcileState,
+  { cr, observed: evaluated, decision }: ReconcileEvaluation,
+): Promise<ReconcileResult> {
+  const { context, kind, key, signal, transitions, failure, lastError } = state;
+  const { clock, recorder, effectContext, statusRateLimiter } = context;
+  if (shouldRetrySilently(state)) return { result: 'again' };
+  const observed =
+    state.fallbackCheckpoint === undefined ? evaluated : { ...evaluated, checkpoint: state.fallbackCheckpoint };
+  const sign = (completed: Checkpoint['completed']): string => signCompletedImages(effectContext.digest, cr, completed);
+  const status = buildStatus(kind, cr, observed, decision, clock.now(), transitions, failure, sign);
+  const hasChanged = !isDeepStrictEqual(status, cr['status']);
+  const outageRecordTime = nextOutageCheckTime(kind, cr, observed, decision, status, clock.now(), failure);
+  const isMessageOnly =
+    hasChanged && isMessageOnlyChange(cr['status'], status, kind.declaration.aggregatedStatusFields);
   // As an outage begins, each moment has other words: those are told that are true when it is noted.
-  const laterMs = !isOnlyWords ? 0 : outageDue === undefined ? pace.waitMs(key) : Math.max(0, outageDue - clock.now());
+  const delayMs = !isMessageOnly
+    ? 0
+    : outageRecordTime === undefined
+      ? statusRateLimiter.waitMs(key)
+      : Math.max(0, outageRecordTime - clock.now());
   try {
-    if (isNews && laterMs === 0) {
-      const written = await hands.client.replace(kind.type, { ...cr, status }, { subresource: 'status', signal });
-      hands.remember(kind.type, written);
-      pace.wrote(key);
+    if (hasChanged && delayMs === 0) {
+      const written = await effectContext.client.replace(
+        kind.type,
+        { ...cr, status },
+        { subresource: 'status', signal },
+      );
+      effectContext.updateCache(kind.type, written);
+      statusRateLimiter.recordWrite(key);
     }
   } catch (error) {
-    if (isApiError(error, 'Conflict')) await isCurrent(context, kind, cr, signal);
+    if (isApiError(error, 'Conflict')) await isCachedResourceCurrent(context, kind, cr, signal);
     if (isApiError(error, 'Conflict', 'NotFound')) return { result: 'again' };
     return { result: 'failed', error, terminal: false };
   }
   // What is not written yet is told with the next look.
-  if (laterMs === 0) {
-    const news = newsIn(kind, storedStatus(cr), status, passed);
-    news.passages.forEach((passage) => context.onPassage(kind, cr, passage));
-    for (const note of news.notes) {
-      recorder.record(cr, note, 'Transition');
-      if (note.type === 'Warning') context.onWarning(cr, note);
+  if (delayMs === 0) {
+    const statusEvents = eventsForStatusChange(kind, readStoredStatus(cr), status, transitions);
+    statusEvents.transitions.forEach((transition) => context.onTransition(kind, cr, transition));
+    for (const event of statusEvents.events) {
+      recorder.record(cr, event, 'Transition');
+      if (event.type === 'Warning') context.onWarning(cr, event);
     }
   }
-  for (const note of run.noted.values()) recorder.record(cr, note, 'Observe');
-  if (broken !== undefined) {
-    const error = classify(broken);
-    if (error === 'conflict') return { result: 'again' };
+  for (const event of state.events.values()) recorder.record(cr, event, 'Observe');
+  if (lastError !== undefined) {
+    const errorClass = classifyError(lastError);
+    if (errorClass === 'conflict') return { result: 'again' };
     if (failure !== undefined) recorder.record(cr, { type: 'Warning', ...failure }, 'Reconcile');
-    return { result: 'failed', error: broken, terminal: error === 'terminal' };
+    return { result: 'failed', error: lastError, terminal: errorClass === 'terminal' };
   }
-  const unexplainedMs = context.refusals.waitMs(key);
-  const wakes = [
-    ...(outageDue === undefined ? [] : [Math.max(0, outageDue - clock.now())]),
-    ...(unexplainedMs === undefined ? [] : [unexplainedMs]),
-    ...(laterMs === 0 ? [] : [laterMs]),
-    ...(view.wakeAt === undefined ? [] : [Math.max(0, view.wakeAt - clock.now())]),
+  const diagnosisDelayMs = context.podEventDiagnoser.waitMs(key);
+  const requeueDelaysMs = [
+    ...(outageRecordTime === undefined ? [] : [Math.max(0, outageRecordTime - clock.now())]),
+    ...(diagnosisDelayMs === undefined ? [] : [diagnosisDelayMs]),
+    ...(delayMs === 0 ? [] : [delayMs]),
+    ...(observed.requeueAt === undefined ? [] : [Math.max(0, observed.requeueAt - clock.now())]),
   ];
-  return wakes.length === 0 ? { result: 'settled' } : { result: 'settled', againMs: Math.min(...wakes) };
+  return requeueDelaysMs.length === 0
+    ? { result: 'settled' }
+    : { result: 'settled', requeueAfterMs: Math.min(...requeueDelaysMs) };
 }
 
-function isHitch({ context: { hitches }, key, broken }: Run): boolean {
-  const most = broken === undefined ? 0 : untold(broken);
-  const count = most === 0 ? 0 : (hitches.get(key) ?? 0) + 1;
-  if (count === 0) hitches.delete(key);
-  else hitches.set(key, count);
-  return count > 0 && count <= most;
+function shouldRetrySilently({ context: { transientErrorCounts }, key, lastError }: ReconcileState): boolean {
+  const maxRetries = lastError === undefined ? 0 : maxSilentRetries(lastError);
+  const count = maxRetries === 0 ? 0 : (transientErrorCounts.get(key) ?? 0) + 1;
+  if (count === 0) transientErrorCounts.delete(key);
+  else transientErrorCounts.set(key, count);
+  return count > 0 && count <= maxRetries;
 }

@@ -3,7 +3,7 @@ import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { kinds } from '../../machines/index.ts';
 import type { Caches } from '../caches/caches.ts';
-import type { Change } from '../caches/store.ts';
+import type { StoreChange } from '../caches/store.ts';
 import { WorkQueue } from '../queue/queue.ts';
 import { systemClock } from '../system.ts';
 import type { ReconcileContext } from './context.ts';
@@ -12,10 +12,10 @@ import { Controller } from './controller.ts';
 const type = (name: string) => kinds.find(({ declaration }) => declaration.kind === name)!.type;
 const namespace = 'cloud';
 
-interface Standing {
+interface KeystoneState {
   readonly generation?: number;
   /** The generation that was looked at. */
-  readonly seen?: number;
+  readonly observedGeneration?: number;
   readonly ready?: boolean;
   readonly stalled?: boolean;
   readonly message?: string;
@@ -25,16 +25,16 @@ interface Standing {
 /** The Keystone of a control plane. */
 function keystone({
   generation = 1,
-  seen = 1,
+  observedGeneration = 1,
   ready = false,
   stalled = false,
   message = 'it waits',
   state,
-}: Standing): KubeObject {
-  const condition = (name: string, holds: boolean, words: string) => ({
+}: KeystoneState): KubeObject {
+  const condition = (name: string, isTrue: boolean, text: string) => ({
     type: name,
-    status: holds ? 'True' : 'False',
-    message: words,
+    status: isTrue ? 'True' : 'False',
+    message: text,
     observedGeneration: 1,
   });
   return {
@@ -50,7 +50,7 @@ function keystone({
     spec: { mariadbRef: 'cloud-mariadb', memcachedRef: 'cloud-memcached' },
     status: {
       state,
-      observedGeneration: seen,
+      observedGeneration,
       conditions: [condition('Ready', ready, message), condition('Stalled', stalled, 'nothing')],
     },
   };
@@ -64,36 +64,49 @@ const glance: KubeObject = {
 };
 
 /** Keys that wait at once after the change, and those that do two seconds later. */
-function woken(before: Standing, after: Standing): Promise<[string[], string[]]> {
-  return wokenBy(type('Keystone'), { old: keystone(before), new: keystone(after), origin: 'watch' });
+function enqueuedByKeystoneChange(before: KeystoneState, after: KeystoneState): Promise<[string[], string[]]> {
+  return enqueuedBy(type('Keystone'), { old: keystone(before), new: keystone(after), origin: 'watch' });
 }
 
 /** `there`: what the caches have besides a Glance that uses this Keystone. */
-async function wokenBy(changed: ResourceType, change: Change, ...there: KubeObject[]): Promise<[string[], string[]]> {
+async function enqueuedBy(
+  changedType: ResourceType,
+  change: StoreChange,
+  ...cached: KubeObject[]
+): Promise<[string[], string[]]> {
   const clock = new VirtualClock();
   const queue = new WorkQueue({ clock });
   const caches = {
-    inNamespace: (of: unknown) => (of === type('Glance') ? [glance] : []),
-    get: (_: unknown, { name }: ObjectRef) => there.find(({ metadata }) => metadata.name === name),
-    beside: () => there,
+    inNamespace: (requestedType: unknown) => (requestedType === type('Glance') ? [glance] : []),
+    get: (_: unknown, { name }: ObjectRef) => cached.find(({ metadata }) => metadata.name === name),
+    beside: () => cached,
   } as unknown as Caches;
   const context = {} as ReconcileContext;
-  const mayBegin = async (): Promise<boolean> => true;
-  const onOutcome = (): void => {};
-  const controller = new Controller({ kinds, caches, queue, clock, context, mayBegin, timeoutMs: 0, onOutcome });
-  controller.changed(changed, change);
-  const waiting = async (): Promise<string[]> => {
+  const waitUntilCacheTrusted = async (): Promise<boolean> => true;
+  const onResult = (): void => {};
+  const controller = new Controller({
+    kinds,
+    caches,
+    queue,
+    clock,
+    context,
+    waitUntilCacheTrusted,
+    timeoutMs: 0,
+    onResult,
+  });
+  controller.handleChange(changedType, change);
+  const drainQueue = async (): Promise<string[]> => {
     const keys: string[] = [];
     while (queue.length > 0) keys.push((await queue.get()) ?? '');
     return keys.toSorted();
   };
-  const now = await waiting();
+  const now = await drainQueue();
   await clock.advance(2000);
-  return [now, await waiting()];
+  return [now, await drainQueue()];
 }
 
-const own = `Keystone/${namespace}/cloud-keystone`;
-const others = [`Glance/${namespace}/cloud-glance`, `OpenStackControlPlane/${namespace}/cloud`];
+const keystoneKey = `Keystone/${namespace}/cloud-keystone`;
+const dependentKeys = [`Glance/${namespace}/cloud-glance`, `OpenStackControlPlane/${namespace}/cloud`];
 const mariadb = (name: string, metadata: object = {}): KubeObject => ({
   apiVersion: 'openstack.k8s.io/v1alpha1',
   kind: 'MariaDB',
@@ -101,48 +114,57 @@ const mariadb = (name: string, metadata: object = {}): KubeObject => ({
 });
 
 describe('A changed resource', () => {
-  it.each<[string, Standing, Standing]>([
+  it.each<[string, KeystoneState, KeystoneState]>([
     ['is Ready', {}, { ready: true }],
     ['is Ready no more', { ready: true }, {}],
     ['needs a person', {}, { stalled: true }],
-    ['was looked at after a change', { generation: 2 }, { generation: 2, seen: 2 }],
+    ['was looked at after a change', { generation: 2 }, { generation: 2, observedGeneration: 2 }],
   ])('wakes those that build on it at once when it %s', async (_, before, after) => {
-    expect(await woken(before, after)).toEqual([[...others, own].toSorted(), []]);
+    expect(await enqueuedByKeystoneChange(before, after)).toEqual([[...dependentKeys, keystoneKey].toSorted(), []]);
   });
 
   it('wakes what it uses or used before where that is being deleted, and so may be waiting to be used no more', async () => {
-    const fresh = { ...keystone({ generation: 2 }), spec: { mariadbRef: 'other', memcachedRef: 'cloud-memcached' } };
-    const change = { old: keystone({}), new: fresh, origin: 'watch' } as const;
-    const used = async (metadata: object): Promise<string[]> => {
-      const there = [mariadb('cloud-mariadb', metadata), mariadb('other', metadata)];
-      const [now] = await wokenBy(type('Keystone'), change, ...there);
+    const updated = { ...keystone({ generation: 2 }), spec: { mariadbRef: 'other', memcachedRef: 'cloud-memcached' } };
+    const change = { old: keystone({}), new: updated, origin: 'watch' } as const;
+    const enqueuedDatabases = async (metadata: object): Promise<string[]> => {
+      const cached = [mariadb('cloud-mariadb', metadata), mariadb('other', metadata)];
+      const [now] = await enqueuedBy(type('Keystone'), change, ...cached);
       return now.filter((key) => key.startsWith('MariaDB/'));
     };
-    expect(await used({ deletionTimestamp: 't' })).toEqual(['MariaDB/cloud/cloud-mariadb', 'MariaDB/cloud/other']);
-    expect(await used({})).toEqual([]);
+    expect(await enqueuedDatabases({ deletionTimestamp: 't' })).toEqual([
+      'MariaDB/cloud/cloud-mariadb',
+      'MariaDB/cloud/other',
+    ]);
+    expect(await enqueuedDatabases({})).toEqual([]);
   });
 
-  it.each<[string, Standing, Standing]>([
+  it.each<[string, KeystoneState, KeystoneState]>([
     ['a sentence', { message: 'a Pod is missing' }, { message: 'two Pods are missing' }],
     ['a state', { state: 'DBCreated' }, { state: 'DBSynced' }],
   ])('has %s of its status repeated by others two seconds later', async (_, before, after) => {
-    expect(await woken(before, after)).toEqual([[own], others]);
+    expect(await enqueuedByKeystoneChange(before, after)).toEqual([[keystoneKey], dependentKeys]);
   });
 
   it('wakes its control plane when somebody makes it an orphan', async () => {
     const orphan = keystone({});
     const ownerReferences = [{ apiVersion: 'v1', kind: 'OpenStackControlPlane', name: 'cloud', uid: 'c' }];
     const old = { ...orphan, metadata: { ...orphan.metadata, ownerReferences } };
-    const [now] = await wokenBy(type('Keystone'), { old, new: orphan, origin: 'watch' });
+    const [now] = await enqueuedBy(type('Keystone'), { old, new: orphan, origin: 'watch' });
     expect(now).toContain(`OpenStackControlPlane/${namespace}/cloud`);
   });
 
   it('is news to itself alone when it is held, or its finalizer is taken away', async () => {
-    const free = keystone({ ready: true });
-    const hold = { finalizers: ['a'], annotations: { 'openstack.k8s.io/operator': 'b' } };
-    const held = { ...free, metadata: { ...free.metadata, ...hold } };
-    expect(await wokenBy(type('Keystone'), { old: free, new: held, origin: 'watch' })).toEqual([[own], []]);
-    expect(await wokenBy(type('Keystone'), { old: held, new: free, origin: 'watch' })).toEqual([[own], []]);
+    const withoutFinalizer = keystone({ ready: true });
+    const finalizerMetadata = { finalizers: ['a'], annotations: { 'openstack.k8s.io/operator': 'b' } };
+    const withFinalizer = { ...withoutFinalizer, metadata: { ...withoutFinalizer.metadata, ...finalizerMetadata } };
+    expect(await enqueuedBy(type('Keystone'), { old: withoutFinalizer, new: withFinalizer, origin: 'watch' })).toEqual([
+      [keystoneKey],
+      [],
+    ]);
+    expect(await enqueuedBy(type('Keystone'), { old: withFinalizer, new: withoutFinalizer, origin: 'watch' })).toEqual([
+      [keystoneKey],
+      [],
+    ]);
   });
 });
 
@@ -152,7 +174,7 @@ describe('A changed child', () => {
     'app.kubernetes.io/instance': 'cloud-keystone',
     'app.kubernetes.io/component': 'c',
   };
-  const child = (kind: string, status: object, metadata: object = {}, rest: object = {}): KubeObject => ({
+  const managedObject = (kind: string, status: object, metadata: object = {}, rest: object = {}): KubeObject => ({
     apiVersion: 'v1',
     kind,
     metadata: { namespace, name: 'child', uid: 'c', labels, ...metadata },
@@ -160,80 +182,105 @@ describe('A changed child', () => {
     ...rest,
   });
   const pod = (state: object, more: object = {}) =>
-    child('Pod', { phase: 'Running', containerStatuses: [{ name: 'c', state, ...more }] }, {}, { nodeName: 'one' });
-  const job = (status: object, metadata: object = {}) => child('Job', status, metadata);
+    managedObject(
+      'Pod',
+      { phase: 'Running', containerStatuses: [{ name: 'c', state, ...more }] },
+      {},
+      { nodeName: 'one' },
+    );
+  const job = (status: object, metadata: object = {}) => managedObject('Job', status, metadata);
 
   it.each<[string, ResourceType, KubeObject, KubeObject]>([
     ['a Pod that has trouble', Builtin.Pod, pod({}), pod({ waiting: { reason: 'ImagePullBackOff' } })],
     ['a Pod that has other trouble', Builtin.Pod, pod({ waiting: { reason: 'A' } }), pod({ waiting: { reason: 'B' } })],
-    ['a Pod that has ended', Builtin.Pod, pod({ running: {} }), child('Pod', { phase: 'Succeeded' })],
+    ['a Pod that has ended', Builtin.Pod, pod({ running: {} }), managedObject('Pod', { phase: 'Succeeded' })],
     [
       'a Pod that has said something',
       Builtin.Pod,
       pod({ terminated: { exitCode: 0 } }),
       pod({ terminated: { exitCode: 0, message: 'a' } }),
     ],
-    ['a Pod that is going', Builtin.Pod, child('Pod', {}), child('Pod', {}, { deletionTimestamp: 't' })],
-    ['a Pod of another name', Builtin.Pod, child('Pod', {}), child('Pod', {}, { uid: 'd' })],
+    [
+      'a Pod that is going',
+      Builtin.Pod,
+      managedObject('Pod', {}),
+      managedObject('Pod', {}, { deletionTimestamp: 't' }),
+    ],
+    ['a Pod of another name', Builtin.Pod, managedObject('Pod', {}), managedObject('Pod', {}, { uid: 'd' })],
     ['a Job that is complete', Builtin.Job, job({}), job({ conditions: [{ type: 'Complete', status: 'True' }] })],
     ['a Job whose annotation was taken away', Builtin.Job, job({}, { annotations: { a: 'b' } }), job({})],
     [
       'a Deployment that is complete',
       Builtin.Deployment,
-      child('Deployment', { replicas: 1, updatedReplicas: 1 }),
-      child('Deployment', { replicas: 1, updatedReplicas: 1, availableReplicas: 1 }),
+      managedObject('Deployment', { replicas: 1, updatedReplicas: 1 }),
+      managedObject('Deployment', { replicas: 1, updatedReplicas: 1, availableReplicas: 1 }),
     ],
     [
       'a Deployment that somebody scaled',
       Builtin.Deployment,
-      child('Deployment', {}),
-      child('Deployment', {}, {}, { spec: { replicas: 2 } }),
+      managedObject('Deployment', {}),
+      managedObject('Deployment', {}, {}, { spec: { replicas: 2 } }),
     ],
-  ])('wakes its owner: %s', async (_, changed, before, after) => {
-    expect(await wokenBy(changed, { old: before, new: after, origin: 'watch' })).toEqual([[own], []]);
+  ])('wakes its owner: %s', async (_, changedType, before, after) => {
+    expect(await enqueuedBy(changedType, { old: before, new: after, origin: 'watch' })).toEqual([[keystoneKey], []]);
   });
 
   it.each<[string, ResourceType, KubeObject, KubeObject]>([
     ['a Pod that runs now', Builtin.Pod, pod({ waiting: { reason: 'ContainerCreating' } }), pod({ running: {} })],
     ['a Pod that is ready now', Builtin.Pod, pod({ running: {} }), pod({ running: {} }, { ready: true })],
-    ['a Deployment on its way', Builtin.Deployment, child('Deployment', {}), child('Deployment', { replicas: 1 })],
-  ])('wakes its owner two seconds later, for the sentence: %s', async (_, changed, before, after) => {
-    expect(await wokenBy(changed, { old: before, new: after, origin: 'watch' })).toEqual([[], [own]]);
+    [
+      'a Deployment on its way',
+      Builtin.Deployment,
+      managedObject('Deployment', {}),
+      managedObject('Deployment', { replicas: 1 }),
+    ],
+  ])('wakes its owner two seconds later, for the sentence: %s', async (_, changedType, before, after) => {
+    expect(await enqueuedBy(changedType, { old: before, new: after, origin: 'watch' })).toEqual([[], [keystoneKey]]);
   });
 
   it.each<[string, ResourceType, KubeObject, KubeObject]>([
-    ['a Pod that has found its node', Builtin.Pod, child('Pod', {}), child('Pod', {}, {}, { nodeName: 'one' })],
+    [
+      'a Pod that has found its node',
+      Builtin.Pod,
+      managedObject('Pod', {}),
+      managedObject('Pod', {}, {}, { nodeName: 'one' }),
+    ],
     ['a Pod whose container is being made', Builtin.Pod, pod({}), pod({ waiting: { reason: 'ContainerCreating' } })],
-    ['a Pod that was written again', Builtin.Pod, child('Pod', {}), child('Pod', {}, { resourceVersion: '2' })],
+    [
+      'a Pod that was written again',
+      Builtin.Pod,
+      managedObject('Pod', {}),
+      managedObject('Pod', {}, { resourceVersion: '2' }),
+    ],
     ['a Job that counts its Pods', Builtin.Job, job({ active: 1 }), job({ active: 1, ready: 1 })],
     ['a Job that will be complete', Builtin.Job, job({}), job({ conditions: [{ type: 'SuccessCriteriaMet' }] })],
-  ])('wakes nobody: %s', async (_, changed, before, after) => {
-    expect(await wokenBy(changed, { old: before, new: after, origin: 'watch' })).toEqual([[], []]);
+  ])('wakes nobody: %s', async (_, changedType, before, after) => {
+    expect(await enqueuedBy(changedType, { old: before, new: after, origin: 'watch' })).toEqual([[], []]);
   });
 
   it('wakes its owner later when it is a Job that says what its Pod has said, and at once when it says more', async () => {
-    const ended = child(
+    const succeededPod = managedObject(
       'Pod',
       { phase: 'Succeeded' },
       { labels: { ...labels, 'batch.kubernetes.io/controller-uid': 'c' } },
     );
-    const by = (type: string, metadata: object = {}) => {
-      const fresh = job({ conditions: [{ type, status: 'True' }] }, metadata);
-      return wokenBy(Builtin.Job, { old: job({}), new: fresh, origin: 'watch' }, ended);
+    const enqueuedByCondition = (type: string, metadata: object = {}) => {
+      const updated = job({ conditions: [{ type, status: 'True' }] }, metadata);
+      return enqueuedBy(Builtin.Job, { old: job({}), new: updated, origin: 'watch' }, succeededPod);
     };
-    expect(await by('Complete')).toEqual([[], [own]]);
-    expect(await by('Complete', { annotations: { a: 'b' } })).toEqual([[own], []]);
-    expect(await by('Failed')).toEqual([[own], []]);
+    expect(await enqueuedByCondition('Complete')).toEqual([[], [keystoneKey]]);
+    expect(await enqueuedByCondition('Complete', { annotations: { a: 'b' } })).toEqual([[keystoneKey], []]);
+    expect(await enqueuedByCondition('Failed')).toEqual([[keystoneKey], []]);
   });
 
   it('wakes its owner when it goes, and later when it comes up as it should', async () => {
-    const one = child('Pod', {});
-    expect(await wokenBy(Builtin.Pod, { new: one, origin: 'watch' })).toEqual([[], [own]]);
-    expect(await wokenBy(Builtin.Pod, { new: child('Pod', { phase: 'Failed' }), origin: 'watch' })).toEqual([
-      [own],
+    const newPod = managedObject('Pod', {});
+    expect(await enqueuedBy(Builtin.Pod, { new: newPod, origin: 'watch' })).toEqual([[], [keystoneKey]]);
+    expect(await enqueuedBy(Builtin.Pod, { new: managedObject('Pod', { phase: 'Failed' }), origin: 'watch' })).toEqual([
+      [keystoneKey],
       [],
     ]);
-    expect(await wokenBy(Builtin.Pod, { old: one, origin: 'watch' })).toEqual([[own], []]);
+    expect(await enqueuedBy(Builtin.Pod, { old: newPod, origin: 'watch' })).toEqual([[keystoneKey], []]);
   });
 });
 
@@ -248,9 +295,9 @@ describe('a worker', () => {
       queue,
       clock: systemClock,
       context: { caches: { get: () => undefined } } as unknown as ReconcileContext,
-      mayBegin: () => Promise.resolve(true),
+      waitUntilCacheTrusted: () => Promise.resolve(true),
       timeoutMs: 60_000,
-      onOutcome: (_, key) => {
+      onResult: (_, key) => {
         order.push(key);
         if (order.length > 20) void queue.shutdown();
       },

@@ -1,75 +1,92 @@
-import type { Hands } from '../../effects/ports.ts';
+import type { EffectContext } from '../../effects/ports.ts';
 import { isApiError } from '../../kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { sleep, type Clock } from '../../kube/ports.ts';
-import type { Kind } from '../../machines/engine/kind.ts';
-import { controllerOf } from '../../machines/engine/ownership.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { getControllerRef } from '../../machines/engine/ownership.ts';
 import type { Caches } from '../caches/caches.ts';
-import type { Change } from '../caches/store.ts';
-import { Calls } from '../queue/calls.ts';
+import type { StoreChange } from '../caches/store.ts';
+import { EnqueueFilter } from '../queue/calls.ts';
 import type { WorkQueue } from '../queue/queue.ts';
 import type { ReconcileContext } from './context.ts';
-import { keyFor, ownerKey, refOfKey } from './keys.ts';
-import { paceMs } from './pace.ts';
+import { reconcileKey, ownerReconcileKey, parseReconcileKey } from './keys.ts';
+import { statusMessageIntervalMs } from './pace.ts';
 import { reconcile } from './reconcile.ts';
-import type { Outcome } from './run.ts';
-import { digestsOf, identity, weightOf, weightToOthers, type Weight } from './weight.ts';
-import { parse, secretsOf } from './world.ts';
+import type { ReconcileResult } from './run.ts';
+import {
+  serializeSecretDigests,
+  resourceGenerationFingerprint,
+  classifyManagedResourceChange,
+  classifyChangeForDependents,
+  type ChangeSignificance,
+} from './weight.ts';
+import { parseCustomResource, declaredSecretNames } from './world.ts';
 
 /** A resource that a person has to mend is looked at again this often even if nothing is seen to change. */
-const terminalPauseMs = 60_000;
+const terminalErrorRetryMs = 60_000;
 
 /** The key of a resource, if there is one, and what a change is to it. */
-type Concern = readonly [string | undefined, Weight];
+type AffectedResource = readonly [string | undefined, ChangeSignificance];
 
 /** Turns changes in the cluster into keys, and works on them: never two workers on one key. */
 export class Controller {
   readonly #options: ControllerOptions;
-  readonly #calls: Calls;
+  readonly #enqueueFilter: EnqueueFilter;
 
   constructor(options: ControllerOptions) {
     this.#options = options;
-    this.#calls = new Calls(options.queue);
+    this.#enqueueFilter = new EnqueueFilter(options.queue);
   }
 
   /** Enqueues what a change concerns: the resource itself, the owner of a child, and those that use a resource. */
-  changed(type: ResourceType, change: Change): void {
+  handleChange(type: ResourceType, change: StoreChange): void {
     const kind = this.#options.kinds.find((candidate) => candidate.type === type);
     const priority = change.origin === 'list' && change.old === undefined ? 'low' : 'normal';
-    for (const [key, weight] of kind === undefined ? this.#ofChild(type, change) : this.#ofResource(kind, change)) {
-      if (key === undefined || weight === 'none') continue;
-      this.#calls.add(key, change.new, { priority, afterMs: weight === 'words' ? paceMs : 0 });
+    for (const [key, significance] of kind === undefined
+      ? this.#affectedByManagedResource(type, change)
+      : this.#affectedByCustomResource(kind, change)) {
+      if (key === undefined || significance === 'none') continue;
+      this.#enqueueFilter.add(key, change.new, {
+        priority,
+        afterMs: significance === 'words' ? statusMessageIntervalMs : 0,
+      });
     }
   }
 
-  *#ofChild(type: ResourceType, { old, new: fresh }: Change): Iterable<Concern> {
+  *#affectedByManagedResource(type: ResourceType, { old, new: updated }: StoreChange): Iterable<AffectedResource> {
     const { kinds, caches } = this.#options;
-    const weight = weightOf(type, old, fresh, (job) => caches.beside(Builtin.Pod, job));
-    for (const object of [old, fresh]) if (object !== undefined) yield [ownerKey(kinds, object), weight];
-    if (digestsOf(old) !== digestsOf(fresh)) for (const key of this.#usersOfOwner((fresh ?? old)!)) yield [key, 'news'];
+    const significance = classifyManagedResourceChange(type, old, updated, (job) =>
+      caches.listByComponent(Builtin.Pod, job),
+    );
+    for (const object of [old, updated])
+      if (object !== undefined) yield [ownerReconcileKey(kinds, object), significance];
+    if (serializeSecretDigests(old) !== serializeSecretDigests(updated))
+      for (const key of this.#dependentsOfOwner((updated ?? old)!)) yield [key, 'news'];
   }
 
-  *#ofResource(kind: Kind, { old, new: fresh }: Change): Iterable<Concern> {
-    const object = fresh ?? old;
+  *#affectedByCustomResource(kind: KindDefinition, { old, new: updated }: StoreChange): Iterable<AffectedResource> {
+    const object = updated ?? old;
     if (object === undefined) return;
-    yield [keyFor(kind.declaration.kind, object), 'news'];
-    const weight = weightToOthers(kind, old, fresh);
-    if (weight === 'none') return;
-    yield [ownerKey(this.#options.kinds, object), weight];
-    for (const key of this.#users(kind, object.metadata.namespace ?? '', object.metadata.name)) yield [key, weight];
-    if (identity(old) === identity(fresh)) return;
+    yield [reconcileKey(kind.declaration.kind, object), 'news'];
+    const significance = classifyChangeForDependents(kind, old, updated);
+    if (significance === 'none') return;
+    yield [ownerReconcileKey(this.#options.kinds, object), significance];
+    for (const key of this.#dependents(kind, object.metadata.namespace ?? '', object.metadata.name))
+      yield [key, significance];
+    if (resourceGenerationFingerprint(old) === resourceGenerationFingerprint(updated)) return;
     for (const key of this.#terminatingChildren(object)) yield [key, 'news'];
     // Who uses a resource matters to it only while it is being deleted: it waits for them.
-    for (const one of [old, fresh])
-      if (one !== undefined) for (const key of this.#used(kind, one)) if (this.#isGoing(key)) yield [key, 'news'];
+    for (const version of [old, updated])
+      if (version !== undefined)
+        for (const key of this.#dependencies(kind, version)) if (this.#isTerminating(key)) yield [key, 'news'];
   }
 
   /** Looks at every resource at once, however long it would have waited after failures. */
-  lookAnew(): void {
+  requeueAllNow(): void {
     const { kinds, caches, queue } = this.#options;
     for (const kind of kinds) {
       for (const cr of caches.all(kind.type)) {
-        const key = keyFor(kind.declaration.kind, cr);
+        const key = reconcileKey(kind.declaration.kind, cr);
         queue.forget(key);
         queue.add(key);
       }
@@ -77,26 +94,26 @@ export class Controller {
   }
 
   /** Looks at every resource once more, when there is time for it. */
-  lookAround(): void {
+  resyncAll(): void {
     const { kinds, caches, queue } = this.#options;
     for (const { declaration, type } of kinds)
-      for (const cr of caches.all(type)) queue.add(keyFor(declaration.kind, cr), 'low');
+      for (const cr of caches.all(type)) queue.add(reconcileKey(declaration.kind, cr), 'low');
   }
 
   /** Works until the queue is shut down; resolves when the last reconcile has ended. */
   async run(workers: number, signal: AbortSignal): Promise<void> {
-    await Promise.all(Array.from({ length: workers }, () => this.#work(signal)));
+    await Promise.all(Array.from({ length: workers }, () => this.#runWorker(signal)));
   }
 
-  async #work(signal: AbortSignal): Promise<void> {
-    const { queue, clock, context, onOutcome, timeoutMs } = this.#options;
+  async #runWorker(signal: AbortSignal): Promise<void> {
+    const { queue, clock, context, onResult, timeoutMs } = this.#options;
     for (let key = await queue.get(); key !== undefined; key = await queue.get()) {
       const kind = this.#kindOf(key);
-      if (kind !== undefined && (await this.#options.mayBegin())) {
-        const begun = clock.monotonic();
-        const outcome = await this.#attempt(kind, key, signal, context, timeoutMs);
-        this.#schedule(key, outcome);
-        onOutcome(kind, key, outcome, clock.monotonic() - begun);
+      if (kind !== undefined && (await this.#options.waitUntilCacheTrusted())) {
+        const startedAt = clock.monotonic();
+        const result = await this.#reconcileWithTimeout(kind, key, signal, context, timeoutMs);
+        this.#schedule(key, result);
+        onResult(kind, key, result, clock.monotonic() - startedAt);
       }
       queue.done(key);
       // A look that waits for nothing lets nobody else in: neither the renewal of the Lease nor a probe.
@@ -104,24 +121,29 @@ export class Controller {
     }
   }
 
-  async #attempt(
-    kind: Kind,
+  async #reconcileWithTimeout(
+    kind: KindDefinition,
     key: string,
     signal: AbortSignal,
     context: ReconcileContext,
     timeoutMs: number,
-  ): Promise<Outcome> {
-    const limit = new AbortController();
-    const stop = () => limit.abort();
+  ): Promise<ReconcileResult> {
+    const timeout = new AbortController();
+    const stop = () => timeout.abort();
     signal.addEventListener('abort', stop, { once: true });
     const cancel = this.#options.clock.after(timeoutMs, stop);
     try {
-      return await this.#calls.during(key, (wrote) => {
-        const remember: Hands['remember'] = (type, object) => {
-          context.hands.remember(type, object);
-          wrote(object);
+      return await this.#enqueueFilter.runReconcile(key, (recordOwnWrite) => {
+        const upsert: EffectContext['updateCache'] = (type, object) => {
+          context.effectContext.updateCache(type, object);
+          recordOwnWrite(object);
         };
-        return reconcile({ ...context, hands: { ...context.hands, remember } }, kind, key, limit.signal);
+        return reconcile(
+          { ...context, effectContext: { ...context.effectContext, updateCache: upsert } },
+          kind,
+          key,
+          timeout.signal,
+        );
       });
     } catch (error) {
       return { result: 'failed', error, terminal: false };
@@ -131,20 +153,20 @@ export class Controller {
     }
   }
 
-  #schedule(key: string, outcome: Outcome): void {
+  #schedule(key: string, result: ReconcileResult): void {
     const { queue } = this.#options;
-    switch (outcome.result) {
+    switch (result.result) {
       case 'settled':
         queue.forget(key);
-        if (outcome.againMs !== undefined) queue.addAfter(key, outcome.againMs);
+        if (result.requeueAfterMs !== undefined) queue.addAfter(key, result.requeueAfterMs);
         break;
       case 'again':
         queue.addRateLimited(key);
         break;
       case 'failed': {
-        const asked = isApiError(outcome.error) ? outcome.error.retryAfterMs : undefined;
-        if (outcome.terminal) queue.addAfter(key, terminalPauseMs);
-        else if (asked !== undefined) queue.addAfter(key, asked);
+        const retryAfterMs = isApiError(result.error) ? result.error.retryAfterMs : undefined;
+        if (result.terminal) queue.addAfter(key, terminalErrorRetryMs);
+        else if (retryAfterMs !== undefined) queue.addAfter(key, retryAfterMs);
         else queue.addRateLimited(key);
         break;
       }
@@ -152,10 +174,10 @@ export class Controller {
   }
 
   /** A Secret of one resource may stand in the configuration of those that use it. */
-  *#usersOfOwner(secret: KubeObject): Iterable<string> {
-    const key = ownerKey(this.#options.kinds, secret) ?? '';
-    const [kind, { namespace, name }] = [this.#kindOf(key), refOfKey(key)];
-    if (kind !== undefined) yield* this.#users(kind, namespace, name);
+  *#dependentsOfOwner(secret: KubeObject): Iterable<string> {
+    const key = ownerReconcileKey(this.#options.kinds, secret) ?? '';
+    const [kind, { namespace, name }] = [this.#kindOf(key), parseReconcileKey(key)];
+    if (kind !== undefined) yield* this.#dependents(kind, namespace, name);
   }
 
   /** How the deletion of a child proceeds depends on the spec of its parent. */
@@ -163,61 +185,63 @@ export class Controller {
     const { kinds, caches } = this.#options;
     for (const { declaration, type } of kinds)
       for (const cr of caches.inNamespace(type, namespace))
-        if (cr.metadata.deletionTimestamp !== undefined && controllerOf(cr)?.uid === uid)
-          yield keyFor(declaration.kind, cr);
+        if (cr.metadata.deletionTimestamp !== undefined && getControllerRef(cr)?.uid === uid)
+          yield reconcileKey(declaration.kind, cr);
   }
 
-  #isGoing(key: string): boolean {
+  #isTerminating(key: string): boolean {
     const kind = this.#kindOf(key);
     return (
-      kind !== undefined && this.#options.caches.get(kind.type, refOfKey(key))?.metadata.deletionTimestamp !== undefined
+      kind !== undefined &&
+      this.#options.caches.get(kind.type, parseReconcileKey(key))?.metadata.deletionTimestamp !== undefined
     );
   }
 
-  #kindOf(key: string): Kind | undefined {
+  #kindOf(key: string): KindDefinition | undefined {
     const name = key.slice(0, key.indexOf('/'));
     return this.#options.kinds.find((candidate) => candidate.declaration.kind === name);
   }
 
   /** Resources that use the one of this name. */
-  *#users(kind: Kind, namespace: string, name: string): Iterable<string> {
+  *#dependents(kind: KindDefinition, namespace: string, name: string): Iterable<string> {
     const { kinds, caches } = this.#options;
-    for (const user of kinds) {
-      for (const use of Object.values(user.plan.uses ?? {})) {
-        if (use.kind !== kind.declaration.kind) continue;
-        for (const other of caches.inNamespace(user.type, namespace)) {
-          const parsed = parse(user, other);
-          if (typeof parsed !== 'string' && use.ref(parsed.spec) === name) yield keyFor(user.declaration.kind, other);
+    for (const dependentKind of kinds) {
+      for (const dependency of Object.values(dependentKind.plan.dependencies ?? {})) {
+        if (dependency.kind !== kind.declaration.kind) continue;
+        for (const other of caches.inNamespace(dependentKind.type, namespace)) {
+          const parsed = parseCustomResource(dependentKind, other);
+          if (typeof parsed !== 'string' && dependency.ref(parsed.spec) === name)
+            yield reconcileKey(dependentKind.declaration.kind, other);
         }
       }
     }
   }
 
   /** Resources that this one uses, or a Secret of theirs: they may be waiting to be used no more. */
-  *#used(kind: Kind, object: KubeObject): Iterable<string> {
-    const parsed = parse(kind, object);
+  *#dependencies(kind: KindDefinition, object: KubeObject): Iterable<string> {
+    const parsed = parseCustomResource(kind, object);
     if (typeof parsed === 'string') return;
-    for (const use of Object.values(kind.plan.uses ?? {})) {
-      const name = use.ref(parsed.spec);
-      if (name !== undefined) yield `${use.kind}/${object.metadata.namespace ?? ''}/${name}`;
+    for (const dependency of Object.values(kind.plan.dependencies ?? {})) {
+      const name = dependency.ref(parsed.spec);
+      if (name !== undefined) yield `${dependency.kind}/${object.metadata.namespace ?? ''}/${name}`;
     }
-    for (const name of secretsOf(kind, parsed, 'require')) {
+    for (const name of declaredSecretNames(kind, parsed, 'require')) {
       const secret = this.#options.caches.get(Builtin.Secret, { namespace: object.metadata.namespace ?? '', name });
-      const owner = secret === undefined ? undefined : ownerKey(this.#options.kinds, secret);
+      const owner = secret === undefined ? undefined : ownerReconcileKey(this.#options.kinds, secret);
       if (owner !== undefined) yield owner;
     }
   }
 }
 
 export interface ControllerOptions {
-  readonly kinds: readonly Kind[];
+  readonly kinds: readonly KindDefinition[];
   readonly caches: Caches;
   readonly queue: WorkQueue;
   readonly clock: Clock;
   readonly context: ReconcileContext;
   /** Waits until what is known may be acted on; false: not any more. */
-  readonly mayBegin: () => Promise<boolean>;
+  readonly waitUntilCacheTrusted: () => Promise<boolean>;
   /** A reconcile that takes longer is stopped and tried again. */
   readonly timeoutMs: number;
-  readonly onOutcome: (kind: Kind, key: string, outcome: Outcome, durationMs: number) => void;
+  readonly onResult: (kind: KindDefinition, key: string, result: ReconcileResult, durationMs: number) => void;
 }

@@ -1,38 +1,43 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { admitAnySpec, conditionOf, testCloud, type TestCloud } from '../../../test/support/cloud.ts';
+import {
+  disableSpecValidation,
+  conditionOf,
+  createTestCluster,
+  type TestCluster,
+} from '../../../test/support/cloud.ts';
 import { Builtin } from '../../kube/object.ts';
 import { memcached } from '../../machines/memcached.ts';
 
-let cloud: TestCloud;
+let cloud: TestCluster;
 afterEach(() => cloud.world.stop());
 
 const cr = () => cloud.cr('Memcached', 'memcached');
 const conditions = () =>
   Object.fromEntries(['Ready', 'Stalled', 'Reconciling'].map((type) => [type, conditionOf(cr(), type)?.status]));
-const refused = { Ready: 'False', Stalled: 'True', Reconciling: undefined };
+const invalidSpecConditions = { Ready: 'False', Stalled: 'True', Reconciling: undefined };
 
 describe('a spec that was admitted, and that the operator refuses', () => {
   it('of a new resource: it is Stalled, looked at, and nothing is made', async () => {
-    cloud = await testCloud({ kinds: [memcached] });
-    await admitAnySpec(cloud.admin, memcached.type);
+    cloud = await createTestCluster({ kinds: [memcached] });
+    await disableSpecValidation(cloud.admin, memcached.type);
     await cloud.apply('Memcached', 'memcached', { fromLater: true });
     await cloud.start();
     await cloud.clock.advance(60_000);
-    expect(conditions()).toEqual(refused);
+    expect(conditions()).toEqual(invalidSpecConditions);
     expect(cr()?.['status']).toMatchObject({ observedGeneration: 1, cause: { reason: 'InvalidSpec' } });
     expect(cloud.get(Builtin.Deployment, 'memcached')).toBeUndefined();
   });
 
   it('of one that is on its way: it is not any more', async () => {
-    cloud = await testCloud({ kinds: [memcached] });
-    await admitAnySpec(cloud.admin, memcached.type);
-    cloud.world.behave(() => true, { neverReady: true });
+    cloud = await createTestCluster({ kinds: [memcached] });
+    await disableSpecValidation(cloud.admin, memcached.type);
+    cloud.world.overridePodBehavior(() => true, { neverReady: true });
     await cloud.apply('Memcached', 'memcached');
     await cloud.start();
-    expect(await cloud.clock.until(() => conditions()['Reconciling'] === 'True')).toBe(true);
+    expect(await cloud.clock.advanceUntil(() => conditions()['Reconciling'] === 'True')).toBe(true);
     await cloud.apply('Memcached', 'memcached', { fromLater: true });
-    expect(await cloud.clock.until(() => conditions()['Stalled'] === 'True')).toBe(true);
-    expect(conditions()).toEqual(refused);
+    expect(await cloud.clock.advanceUntil(() => conditions()['Stalled'] === 'True')).toBe(true);
+    expect(conditions()).toEqual(invalidSpecConditions);
     expect(cr()?.['status']).toMatchObject({ observedGeneration: 2 });
   });
 });

@@ -1,22 +1,22 @@
 import { isApiError } from '../../kube/errors.ts';
 import type { KubeObject } from '../../kube/object.ts';
-import type { Kind } from '../../machines/engine/kind.ts';
-import type { Cause } from '../../machines/engine/status/stored.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import type { NotReadyCause } from '../../machines/engine/status/stored.ts';
 import type { ReconcileContext } from './context.ts';
-import type { Outcome } from './run.ts';
+import type { ReconcileResult } from './run.ts';
 
 /** A spec that today's rules refuse, though it was admitted once: said in the status, and nothing is touched. */
-export async function refuse(
+export async function reportInvalidSpec(
   context: ReconcileContext,
-  kind: Kind,
+  kind: KindDefinition,
   cr: KubeObject,
   message: string,
   signal: AbortSignal,
-): Promise<Outcome> {
-  const before = (cr['status'] ?? {}) as Record<string, unknown>;
+): Promise<ReconcileResult> {
+  const previousStatus = (cr['status'] ?? {}) as Record<string, unknown>;
   const { generation = 0 } = cr.metadata;
-  const at = new Date(context.clock.now()).toISOString();
-  const lastTransitionTime = at.replace(/\.\d+Z$/, 'Z');
+  const timestamp = new Date(context.clock.now()).toISOString();
+  const lastTransitionTime = timestamp.replace(/\.\d+Z$/, 'Z');
   const condition = (type: string, status: string) => ({
     type,
     status,
@@ -25,15 +25,20 @@ export async function refuse(
     observedGeneration: generation,
     lastTransitionTime,
   });
-  const known = (before['conditions'] ?? []) as { type: string; reason: string }[];
-  if (before['observedGeneration'] === generation && known.some(({ reason }) => reason === 'InvalidSpec'))
+  const previousConditions = (previousStatus['conditions'] ?? []) as { type: string; reason: string }[];
+  if (
+    previousStatus['observedGeneration'] === generation &&
+    previousConditions.some(({ reason }) => reason === 'InvalidSpec')
+  )
     return { result: 'settled' };
-  const others = known.filter(({ type }) => !['Ready', 'Stalled', 'Reconciling'].includes(type));
+  const otherConditions = previousConditions.filter(({ type }) => !['Ready', 'Stalled', 'Reconciling'].includes(type));
   const status = {
-    ...before,
+    ...previousStatus,
     observedGeneration: generation,
-    conditions: [condition('Ready', 'False'), condition('Stalled', 'True'), ...others],
-    ...(before['state'] === 'Ready' ? { state: 'Degraded', machine: degraded(before['machine'], at) } : {}),
+    conditions: [condition('Ready', 'False'), condition('Stalled', 'True'), ...otherConditions],
+    ...(previousStatus['state'] === 'Ready'
+      ? { state: 'Degraded', machine: toDegradedState(previousStatus['machine'], timestamp) }
+      : {}),
     waitingFor: message,
     cause: {
       kind: cr.kind,
@@ -41,11 +46,15 @@ export async function refuse(
       reason: 'InvalidSpec',
       since: lastTransitionTime,
       needs: 'UserAction',
-    } satisfies Cause,
+    } satisfies NotReadyCause,
   };
   try {
-    const written = await context.hands.client.replace(kind.type, { ...cr, status }, { subresource: 'status', signal });
-    context.hands.remember(kind.type, written);
+    const written = await context.effectContext.client.replace(
+      kind.type,
+      { ...cr, status },
+      { subresource: 'status', signal },
+    );
+    context.effectContext.updateCache(kind.type, written);
     return { result: 'settled' };
   } catch (error) {
     return isApiError(error, 'Conflict', 'NotFound')
@@ -54,6 +63,6 @@ export async function refuse(
   }
 }
 
-function degraded(machine: unknown, since: string): object {
+function toDegradedState(machine: unknown, since: string): object {
   return { ...(machine as object), state: 'Degraded', since };
 }

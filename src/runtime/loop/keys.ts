@@ -1,14 +1,14 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { Label } from '../../machines/engine/annotations.ts';
-import type { Kind } from '../../machines/engine/kind.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
 
 /** `Kind/namespace/name`. */
-export function keyFor(kind: string, cr: KubeObject): string {
+export function reconcileKey(kind: string, cr: KubeObject): string {
   return `${kind}/${cr.metadata.namespace ?? ''}/${cr.metadata.name}`;
 }
 
 /** The key of the resource that an object with our labels belongs to. */
-export function ownerKey(kinds: readonly Kind[], object: KubeObject): string | undefined {
+export function ownerReconcileKey(kinds: readonly KindDefinition[], object: KubeObject): string | undefined {
   const label = object.metadata.labels?.[Label.name];
   const name = object.metadata.labels?.[Label.instance];
   const kind = kinds.find((candidate) => candidate.declaration.kind.toLowerCase() === label);
@@ -18,7 +18,7 @@ export function ownerKey(kinds: readonly Kind[], object: KubeObject): string | u
 }
 
 /** Of `Kind/namespace/name`. */
-export function refOfKey(key: string): { namespace: string; name: string } {
+export function parseReconcileKey(key: string): { namespace: string; name: string } {
   const [, namespace = '', name = ''] = key.split('/');
   return { namespace, name };
 }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
-import { isReady, testCloud, type TestCloud } from '../../../test/support/cloud.ts';
+import { isReady, createTestCluster, type TestCluster } from '../../../test/support/cloud.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import { nova } from '../../machines/nova.ts';
@@ -37,27 +37,27 @@ function recordingClient(client: KubeClient): KubeClient {
 }
 
 let parsedSpecs: { readonly extraConfig: unknown }[] = [];
-let cloud: TestCloud;
-let looks = 0;
+let cloud: TestCluster;
+let novaReconciles = 0;
 const reconciled: string[] = [];
 
 beforeAll(async () => {
   const parsing = vi.spyOn(nova.declaration.spec, 'safeParse');
-  cloud = await testCloud();
-  const outcome = (kind: string): void => {
+  cloud = await createTestCluster();
+  const onResult = (kind: string): void => {
     reconciled.push(kind);
-    if (kind === 'Nova') looks += 1;
+    if (kind === 'Nova') novaReconciles += 1;
   };
-  await cloud.start({ client: recordingClient(cloud.world.client()), hooks: { outcome } });
+  await cloud.start({ client: recordingClient(cloud.world.client()), hooks: { onReconcile: onResult } });
   const { spec } = parse(readFileSync('samples/controlplane-minimal.yaml', 'utf8')) as { spec: object };
   await cloud.apply('OpenStackControlPlane', 'cloud', spec);
-  expect(await cloud.clock.until(() => isReady(cloud.cr('OpenStackControlPlane', 'cloud')), 600_000)).toBe(true);
+  expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('OpenStackControlPlane', 'cloud')), 600_000)).toBe(true);
   await cloud.clock.advance(60_000);
   parsedSpecs = parsing.mock.results.map(({ value }) => value.data);
 });
 
 it('parses a spec once as it is stored and once as its control plane wants it, however often its status is written', () => {
-  expect(looks).toBeGreaterThan(10);
+  expect(novaReconciles).toBeGreaterThan(10);
   expect(parsedSpecs).toHaveLength(2);
 });
 
@@ -73,7 +73,7 @@ it('digests each version of a Secret once, though the answer and the watch both 
 it('renders the files of a resource once a look, however many workloads and Jobs ask for them', async () => {
   // Only the function that renders the files reads this field of the stored spec, once per call.
   const renders = vi.spyOn(parsedSpecs.at(-1)!, 'extraConfig', 'get');
-  looks = 0;
+  novaReconciles = 0;
   await cloud.admin.mergePatch(
     cloud.typeOf('Nova'),
     { namespace: 'default', name: 'cloud-nova' },
@@ -82,6 +82,6 @@ it('renders the files of a resource once a look, however many workloads and Jobs
     },
   );
   await cloud.clock.advance(60_000);
-  expect(looks).toBeGreaterThan(0);
-  expect(renders).toHaveBeenCalledTimes(looks);
+  expect(novaReconciles).toBeGreaterThan(0);
+  expect(renders).toHaveBeenCalledTimes(novaReconciles);
 });

@@ -1,68 +1,76 @@
 import { isDeepStrictEqual } from 'node:util';
-import { release } from '../../effects/finalizer.ts';
+import { removeFinalizer } from '../../effects/finalizer.ts';
 import type { KubeObject } from '../../kube/object.ts';
-import { hasLearned, learn, type Lesson } from '../../machines/engine/ledger.ts';
-import { decide, type Decision } from '../../machines/engine/machine/decide.ts';
-import { observe, type View } from '../../machines/engine/observe.ts';
-import type { Resource } from '../../machines/engine/resource.ts';
-import { failureFact, passages } from '../../machines/engine/status/status.ts';
-import { storedStatus } from '../../machines/engine/status/stored.ts';
-import type { World } from '../../machines/engine/world.ts';
-import { refuse } from './invalid-spec.ts';
-import type { Outcome, Run } from './run.ts';
-import { parse, worldFor } from './world.ts';
+import { containsPatch, applyPatch, type CheckpointPatch } from '../../machines/engine/ledger.ts';
+import { nextState, type MachineDecision } from '../../machines/engine/machine/decide.ts';
+import { observeCustomResource, type ObservedState } from '../../machines/engine/observe.ts';
+import type { CustomResource } from '../../machines/engine/resource.ts';
+import { failureToStepStatus, buildTransitionRecords } from '../../machines/engine/status/status.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored.ts';
+import type { ClusterSnapshot } from '../../machines/engine/world.ts';
+import { reportInvalidSpec } from './invalid-spec.ts';
+import type { ReconcileResult, ReconcileState } from './run.ts';
+import { parseCustomResource, buildClusterSnapshot } from './world.ts';
 
 /** The resource and all around it at one instant, and where that puts it. */
-export interface Look {
+export interface ReconcileEvaluation {
   readonly cr: KubeObject;
-  readonly parsed: Resource<unknown>;
-  readonly world: World;
-  readonly view: View;
-  readonly decision: Decision;
+  readonly parsed: CustomResource<unknown>;
+  readonly snapshot: ClusterSnapshot;
+  readonly observed: ObservedState;
+  readonly decision: MachineDecision;
   /** What has to be on record before it is done is put there in this round, and done in the next. */
-  readonly ahead: readonly Lesson[];
+  readonly writeAhead: readonly CheckpointPatch[];
 }
 
 /** Observes and decides; an `Outcome` where there is nothing to be looked at, or another look has to begin. */
-export async function look(run: Run, round: number): Promise<Look | Outcome> {
-  const { context, kind, key, signal } = run;
-  const cr = context.caches.get(kind.type, run.ref);
-  if (cr === undefined || cr.metadata.uid !== run.first.metadata.uid) return { result: 'again' };
+export async function evaluateResource(
+  state: ReconcileState,
+  pass: number,
+): Promise<ReconcileEvaluation | ReconcileResult> {
+  const { context, kind, key, signal } = state;
+  const cr = context.caches.get(kind.type, state.ref);
+  if (cr === undefined || cr.metadata.uid !== state.initialResource.metadata.uid) return { result: 'again' };
   // `run.ending` was read before the deletion, so it lacks what decides whether data is kept.
-  if (cr.metadata.deletionTimestamp !== run.first.metadata.deletionTimestamp) return { result: 'again' };
+  if (cr.metadata.deletionTimestamp !== state.initialResource.metadata.deletionTimestamp) return { result: 'again' };
   // A status that is not written here came meanwhile: of another process, or of a write whose answer got lost.
-  if (cr !== run.first && !isDeepStrictEqual(storedStatus(cr)?.machine, run.origin)) return { result: 'again' };
-  const parsed = parse(kind, cr);
+  if (cr !== state.initialResource && !isDeepStrictEqual(readStoredStatus(cr)?.machine, state.initialMachineState))
+    return { result: 'again' };
+  const parsed = parseCustomResource(kind, cr);
   if (typeof parsed === 'string') {
     // Nothing can be said of its data, so it stays; but a resource nobody can read must not be stuck for ever.
-    if (cr.metadata.deletionTimestamp === undefined) return await refuse(context, kind, cr, parsed, signal);
-    await release(kind.type, cr, { ...context.hands, signal });
+    if (cr.metadata.deletionTimestamp === undefined) return await reportInvalidSpec(context, kind, cr, parsed, signal);
+    await removeFinalizer(kind.type, cr, { ...context.effectContext, signal });
     return { result: 'settled' };
   }
-  const world = await worldFor(context, kind, parsed, run.memory, run.ending, signal);
-  run.known ??= world.ledger;
+  const snapshot = await buildClusterSnapshot(context, kind, parsed, state.progress, state.termination, signal);
+  state.initialCheckpoint ??= snapshot.checkpoint;
   // What was put back, or handed over, since this began may know more than all that was learned without it.
-  if (round === 0) run.hadRecord = world.durable !== undefined;
-  else if (!run.hadRecord && world.durable !== undefined) return { result: 'again' };
-  let view = observe(kind, parsed, world);
-  const hasBegun = await context.caches.watchFor(key, view.foreign, context.enqueue, signal);
-  const isExplained = await context.refusals.look(key, view.unexplained, signal);
-  if (hasBegun || isExplained) view = observe(kind, parsed, world);
-  for (const note of view.notes) run.noted.set(note.message, note);
-  if (run.failure !== undefined) view = { ...view, facts: { ...view.facts, failure: failureFact(run.failure) } };
-  const decision = decide(kind, run.position, view.facts);
-  run.follow(passages(decision, view, context.clock.now()));
-  run.position = { version: kind.plan.version, state: decision.state };
-  const ahead = notedAhead(view, decision);
-  view = { ...view, ledger: learn(view.ledger, ...ahead) };
-  run.memory = { ledger: view.ledger, attempts: view.attempts };
-  return { cr, parsed, world, view, decision, ahead };
+  if (pass === 0) state.hasTrustedCheckpoint = snapshot.durable !== undefined;
+  else if (!state.hasTrustedCheckpoint && snapshot.durable !== undefined) return { result: 'again' };
+  let observed = observeCustomResource(kind, parsed, snapshot);
+  const hasNewWatches = await context.caches.setWatches(key, observed.watches, context.enqueue, signal);
+  const hasNewDiagnosis = await context.podEventDiagnoser.refresh(key, observed.pendingDiagnoses, signal);
+  if (hasNewWatches || hasNewDiagnosis) observed = observeCustomResource(kind, parsed, snapshot);
+  for (const event of observed.events) state.events.set(event.message, event);
+  if (state.failure !== undefined)
+    observed = { ...observed, machineInput: { ...observed.machineInput, failure: failureToStepStatus(state.failure) } };
+  const decision = nextState(kind, state.machineState, observed.machineInput);
+  state.appendTransitions(buildTransitionRecords(decision, observed, context.clock.now()));
+  state.machineState = { version: kind.plan.version, state: decision.state };
+  const writeAhead = pendingWriteAhead(observed, decision);
+  observed = { ...observed, checkpoint: applyPatch(observed.checkpoint, ...writeAhead) };
+  state.progress = { checkpoint: observed.checkpoint, attempts: observed.attempts };
+  return { cr, parsed, snapshot, observed, decision, writeAhead };
 }
 
 /** What has to be on record before something that is due in this state is done, and is not. */
-function notedAhead({ dues, ledger }: View, decision: Decision): readonly Lesson[] {
+function pendingWriteAhead(
+  { actions, checkpoint }: ObservedState,
+  decision: MachineDecision,
+): readonly CheckpointPatch[] {
   return decision.effects
-    .flatMap(({ child = '' }) => dues.get(child) ?? [])
-    .flatMap((due) => ('noted' in due ? [due.noted] : []))
-    .filter((lesson) => !hasLearned(ledger, lesson));
+    .flatMap(({ child = '' }) => actions.get(child) ?? [])
+    .flatMap((action) => ('writeAhead' in action ? [action.writeAhead] : []))
+    .filter((patch) => !containsPatch(checkpoint, patch));
 }

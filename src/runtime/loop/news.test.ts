@@ -1,26 +1,33 @@
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../test/support/messages.ts';
-import type { Kind } from '../../machines/engine/kind.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { Outage } from '../../machines/engine/status/outages.ts';
-import type { Needs } from '../../machines/engine/status/needs.ts';
-import type { Passage, Status } from '../../machines/engine/status/stored.ts';
+import type { BlockerCategory } from '../../machines/engine/status/needs.ts';
+import type { TransitionRecord, CustomResourceStatus } from '../../machines/engine/status/stored.ts';
 import { kinds } from '../../machines/index.ts';
-import { newsIn } from './news.ts';
+import { eventsForStatusChange } from './news.ts';
 
-const keystone = kinds.find(({ declaration }) => declaration.kind === 'Keystone') as Kind;
+const keystone = kinds.find(({ declaration }) => declaration.kind === 'Keystone') as KindDefinition;
 const at = '2026-01-01T00:00:00Z';
-const passage = (from: string, to: string): Passage => ({ at, from, to, why: 'because' });
+const transition = (from: string, to: string): TransitionRecord => ({ at, from, to, why: 'because' });
 
-interface Given {
+interface StatusOptions {
   readonly state?: string;
   readonly reason?: string;
-  readonly needs?: Needs;
+  readonly needs?: BlockerCategory;
   readonly stalled?: boolean;
   readonly failures?: number;
   readonly outages?: readonly Outage[];
 }
 
-function status({ state = 'Ready', reason = 'JobFailed', needs, stalled = false, failures, outages }: Given): Status {
+function status({
+  state = 'Ready',
+  reason = 'JobFailed',
+  needs,
+  stalled = false,
+  failures,
+  outages,
+}: StatusOptions): CustomResourceStatus {
   const machine = { version: 1, state, since: at, checkpoint: {} as never, history: [] };
   const lastTransitionTime = at;
   return {
@@ -38,69 +45,85 @@ function status({ state = 'Ready', reason = 'JobFailed', needs, stalled = false,
 
 describe('what is told of a look', () => {
   it('is the way that was gone, in one Event', () => {
-    const news = newsIn(keystone, undefined, status({}), [
-      passage('Pending', 'SecretsReady'),
-      passage('x', 'DBCreated'),
+    const result = eventsForStatusChange(keystone, undefined, status({}), [
+      transition('Pending', 'SecretsReady'),
+      transition('x', 'DBCreated'),
     ]);
-    expect(news.notes).toEqual([
+    expect(result.events).toEqual([
       {
         type: 'Normal',
         reason: 'DBCreated',
         message: mentioning('Pending', 'DBCreated', 'because; because'),
       },
     ]);
-    expect(news.passages).toHaveLength(2);
+    expect(result.transitions).toHaveLength(2);
   });
 
   it('is a warning with its reason where something went wrong on the way back, and none where it was asked for', () => {
-    const back = [passage('Ready', 'DBCreated')];
-    const refused = status({ state: 'DBCreated', reason: 'IncompatibleRelease', needs: 'UserAction', stalled: true });
-    expect(newsIn(keystone, status({}), refused, back).notes).toMatchObject([
+    const regression = [transition('Ready', 'DBCreated')];
+    const incompatible = status({
+      state: 'DBCreated',
+      reason: 'IncompatibleRelease',
+      needs: 'UserAction',
+      stalled: true,
+    });
+    expect(eventsForStatusChange(keystone, status({}), incompatible, regression).events).toMatchObject([
       { type: 'Warning', reason: 'IncompatibleRelease' },
     ]);
-    const asked = status({ state: 'DBCreated', reason: 'NotRun', needs: 'Wait' });
-    expect(newsIn(keystone, status({}), asked, back).notes).toMatchObject([{ type: 'Normal', reason: 'NotRun' }]);
+    const requested = status({ state: 'DBCreated', reason: 'NotRun', needs: 'Wait' });
+    expect(eventsForStatusChange(keystone, status({}), requested, regression).events).toMatchObject([
+      { type: 'Normal', reason: 'NotRun' },
+    ]);
   });
 
   it('is a warning for each try that failed, and as soon as a person has to act', () => {
     const once = status({ state: 'DBCreated', needs: 'Retry', failures: 1 });
     const twice = status({ state: 'DBCreated', needs: 'Retry', failures: 2 });
-    expect(newsIn(keystone, status({ state: 'DBCreated' }), once, []).notes).toMatchObject([
+    expect(eventsForStatusChange(keystone, status({ state: 'DBCreated' }), once, []).events).toMatchObject([
       { type: 'Warning', reason: 'JobFailed', message: 'it failed' },
     ]);
-    expect(newsIn(keystone, once, twice, []).notes).toHaveLength(1);
-    expect(newsIn(keystone, twice, twice, []).notes).toEqual([]);
-    const held = status({ state: 'DBCreated', needs: 'UserAction', stalled: true, failures: 2 });
-    expect(newsIn(keystone, twice, held, []).notes).toMatchObject([{ type: 'Warning', message: 'no way' }]);
-    expect(newsIn(keystone, held, held, []).notes).toEqual([]);
+    expect(eventsForStatusChange(keystone, once, twice, []).events).toHaveLength(1);
+    expect(eventsForStatusChange(keystone, twice, twice, []).events).toEqual([]);
+    const stalledStatus = status({ state: 'DBCreated', needs: 'UserAction', stalled: true, failures: 2 });
+    expect(eventsForStatusChange(keystone, twice, stalledStatus, []).events).toMatchObject([
+      { type: 'Warning', message: 'no way' },
+    ]);
+    expect(eventsForStatusChange(keystone, stalledStatus, stalledStatus, []).events).toEqual([]);
   });
 
   it('is an outage when it is noted and when it is over, not as the state changes', () => {
     const outage: Outage = { startTime: at, kind: 'Pod', name: 'p', reason: 'OOMKilled', message: 'Pod/p: OOMKilled' };
-    const [down, noted] = [status({ state: 'Degraded' }), status({ state: 'Degraded', outages: [outage] })];
-    expect(newsIn(keystone, status({}), down, [passage('Ready', 'Degraded')])).toEqual({ passages: [], notes: [] });
-    const begun = newsIn(keystone, down, noted, []);
-    expect(begun.notes).toMatchObject([{ type: 'Warning', reason: 'OOMKilled' }]);
-    expect(begun.passages).toMatchObject([{ from: 'Ready', to: 'Degraded', why: 'Pod/p: OOMKilled' }]);
-    const over = status({ outages: [{ ...outage, endTime: '2026-01-01T00:10:00Z' }] });
-    const ended = newsIn(keystone, noted, over, [passage('Degraded', 'Ready')]);
-    expect(ended.notes).toMatchObject([{ type: 'Normal', reason: 'Ready' }]);
-    expect(ended.passages).toMatchObject([{ from: 'Degraded', to: 'Ready' }]);
+    const [down, recorded] = [status({ state: 'Degraded' }), status({ state: 'Degraded', outages: [outage] })];
+    expect(eventsForStatusChange(keystone, status({}), down, [transition('Ready', 'Degraded')])).toEqual({
+      transitions: [],
+      events: [],
+    });
+    const outageStart = eventsForStatusChange(keystone, down, recorded, []);
+    expect(outageStart.events).toMatchObject([{ type: 'Warning', reason: 'OOMKilled' }]);
+    expect(outageStart.transitions).toMatchObject([{ from: 'Ready', to: 'Degraded', why: 'Pod/p: OOMKilled' }]);
+    const recovered = status({ outages: [{ ...outage, endTime: '2026-01-01T00:10:00Z' }] });
+    const outageEnd = eventsForStatusChange(keystone, recorded, recovered, [transition('Degraded', 'Ready')]);
+    expect(outageEnd.events).toMatchObject([{ type: 'Normal', reason: 'Ready' }]);
+    expect(outageEnd.transitions).toMatchObject([{ from: 'Degraded', to: 'Ready' }]);
   });
 
   it('is the end of an outage once all is Ready, though it served again before', () => {
     const outage: Outage = { startTime: at, kind: 'Pod', name: 'p', reason: 'RollingOut', message: 'one of three' };
-    const known = { outages: [{ ...outage, endTime: '2026-01-01T00:10:00Z' }] };
-    const serving = status({ state: 'Degraded', ...known });
-    expect(newsIn(keystone, status({ state: 'Degraded', outages: [outage] }), serving, []).passages).toEqual([]);
-    expect(newsIn(keystone, serving, status(known), [passage('Degraded', 'Ready')])).toMatchObject({
-      passages: [{ from: 'Degraded', to: 'Ready' }],
-      notes: [{ reason: 'Ready' }],
+    const finishedOutage = { outages: [{ ...outage, endTime: '2026-01-01T00:10:00Z' }] };
+    const serving = status({ state: 'Degraded', ...finishedOutage });
+    expect(
+      eventsForStatusChange(keystone, status({ state: 'Degraded', outages: [outage] }), serving, []).transitions,
+    ).toEqual([]);
+    expect(
+      eventsForStatusChange(keystone, serving, status(finishedOutage), [transition('Degraded', 'Ready')]),
+    ).toMatchObject({
+      transitions: [{ from: 'Degraded', to: 'Ready' }],
+      events: [{ reason: 'Ready' }],
     });
     const old = { outages: [{ ...outage, endTime: '2025-12-31T23:50:00Z' }] };
-    const planned = newsIn(keystone, status({ state: 'Degraded', ...old }), status(old), [
-      passage('Degraded', 'Ready'),
+    const planned = eventsForStatusChange(keystone, status({ state: 'Degraded', ...old }), status(old), [
+      transition('Degraded', 'Ready'),
     ]);
-    expect(planned).toEqual({ passages: [], notes: [] });
+    expect(planned).toEqual({ transitions: [], events: [] });
   });
 });

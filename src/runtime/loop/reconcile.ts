@@ -1,17 +1,17 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { Annotation } from '../../machines/engine/annotations.ts';
-import type { Kind } from '../../machines/engine/kind.ts';
-import { actOn } from './act.ts';
-import { conclude } from './conclude.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { executeActions } from './act.ts';
+import { updateStatus } from './conclude.ts';
 import type { ReconcileContext } from './context.ts';
-import { refOfKey } from './keys.ts';
-import { endingOf } from './live.ts';
-import { look } from './look.ts';
-import { Run, type Outcome } from './run.ts';
-import { workFor } from './work.ts';
+import { parseReconcileKey } from './keys.ts';
+import { getTerminationState } from './live.ts';
+import { evaluateResource } from './look.ts';
+import { ReconcileState, type ReconcileResult } from './run.ts';
+import { planActions } from './work.ts';
 
 /** Enough for any plan to run through; what is left goes on in the next reconcile. */
-const mostRounds = 16;
+const maxPasses = 16;
 
 /**
  * Brings one resource as far as it goes now: observe, decide, act, and again until nothing is due; then the status, once.
@@ -19,49 +19,60 @@ const mostRounds = 16;
  */
 export async function reconcile(
   context: ReconcileContext,
-  kind: Kind,
+  kind: KindDefinition,
   key: string,
   signal: AbortSignal,
-): Promise<Outcome> {
-  const first = context.caches.get(kind.type, refOfKey(key));
-  if (first === undefined) {
-    context.caches.forget(key);
+): Promise<ReconcileResult> {
+  const resource = context.caches.get(kind.type, parseReconcileKey(key));
+  if (resource === undefined) {
+    context.caches.removeWatches(key);
     return { result: 'settled' };
   }
-  if (isOfAnother(context, first)) return { result: 'settled' };
-  const run = new Run(context, kind, key, { first, ending: await endingOf(context, kind, first, signal) }, signal);
-  for (let round = 0; ; round++) {
-    const seen = await look(run, round);
-    if ('result' in seen) return seen;
-    const work = workFor(context, kind, seen).filter(({ once }) => once === undefined || !run.acted.has(once));
-    const mayGoOn = round < mostRounds;
+  if (skipIfManagedByOtherOperator(context, resource)) return { result: 'settled' };
+  const state = new ReconcileState(
+    context,
+    kind,
+    key,
+    { initialResource: resource, termination: await getTerminationState(context, kind, resource, signal) },
+    signal,
+  );
+  for (let pass = 0; ; pass++) {
+    const evaluation = await evaluateResource(state, pass);
+    if ('result' in evaluation) return evaluation;
+    const actions = planActions(context, kind, evaluation).filter(
+      ({ dedupeKey }) => dedupeKey === undefined || !state.executedKeys.has(dedupeKey),
+    );
+    const hasPassesLeft = pass < maxPasses;
     // There is no durable record to put it on: the next look takes it for noted.
-    if (seen.ahead.length > 0 && work.length === 0 && mayGoOn) continue;
-    const isUnfinished = work.length > 0 && run.broken === undefined;
-    if (isUnfinished && mayGoOn) {
-      const end = await actOn(run, seen, work);
-      if (end !== undefined) return end;
+    if (evaluation.writeAhead.length > 0 && actions.length === 0 && hasPassesLeft) continue;
+    const hasPendingWork = actions.length > 0 && state.lastError === undefined;
+    if (hasPendingWork && hasPassesLeft) {
+      const earlyResult = await executeActions(state, evaluation, actions);
+      if (earlyResult !== undefined) return earlyResult;
       // Look once more even after a failure: the status tells what was reached.
       continue;
     }
-    const told = await conclude(run, seen);
-    return isUnfinished && told.result === 'settled' ? { result: 'again' } : told;
+    const result = await updateStatus(state, evaluation);
+    return hasPendingWork && result.result === 'settled' ? { result: 'again' } : result;
   }
 }
 
 /** Two operators on one resource would undo each other's work without end: the one that came second keeps off, and says so. */
-function isOfAnother({ operator, recorder, onKeptOff }: ReconcileContext, cr: KubeObject): boolean {
-  const other = cr.metadata.annotations?.[Annotation.operator];
-  if (other === undefined || other === operator) return false;
+function skipIfManagedByOtherOperator(
+  { operatorNamespace, recorder, onOwnershipConflict }: ReconcileContext,
+  cr: KubeObject,
+): boolean {
+  const managerNamespace = cr.metadata.annotations?.[Annotation.operator];
+  if (managerNamespace === undefined || managerNamespace === operatorNamespace) return false;
   // No namespace has a longer name: whoever wrote this may have written anything.
   const manager =
-    other.length <= 63
-      ? `the operator in namespace ${other}`
+    managerNamespace.length <= 63
+      ? `the operator in namespace ${managerNamespace}`
       : 'an unknown operator (the annotation is not a valid namespace name)';
   const message =
-    `This custom resource is managed by ${manager}, so the operator in namespace ${operator} ignores it. To transfer it, stop ` +
-    `the other operator and annotate this custom resource with ${Annotation.operator}: ${operator}`;
+    `This custom resource is managed by ${manager}, so the operator in namespace ${operatorNamespace} ignores it. To transfer it, stop ` +
+    `the other operator and annotate this custom resource with ${Annotation.operator}: ${operatorNamespace}`;
   recorder.record(cr, { type: 'Warning', reason: 'OtherOperator', message }, 'Observe');
-  onKeptOff(cr, message);
+  onOwnershipConflict(cr, message);
   return true;
 }

@@ -2,36 +2,36 @@ import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
 import { apiVersionOf, Builtin, type KubeObject } from '../../kube/object.ts';
 import type { Clock } from '../../kube/ports.ts';
-import type { Note } from '../../machines/engine/child.ts';
+import type { EventSpec } from '../../machines/engine/child.ts';
 
-interface Series {
+interface EventSeries {
   readonly namespace: string;
   readonly name: string;
   count: number;
-  toldAt: number;
+  writtenAt: number;
 }
 
 /** How many distinct Events are remembered, to tell a repetition from news. */
-const remembered = 1000;
+const maxTrackedSeries = 1000;
 /** A repetition is told at most this often. */
-const quietMs = 5 * 60_000;
+const seriesUpdateIntervalMs = 5 * 60_000;
 
 /**
  * Writes Kubernetes Events (events.k8s.io). The same note on the same object becomes one Event with a count. An Event
  * that cannot be written is reported and forgotten: nothing waits for it.
  */
-export class Recorder {
-  readonly #options: RecorderOptions;
-  readonly #series = new Map<string, Series>();
+export class EventRecorder {
+  readonly #options: EventRecorderOptions;
+  readonly #series = new Map<string, EventSeries>();
   readonly #pending = new Set<Promise<void>>();
-  #made = 0;
+  #createdCount = 0;
 
-  constructor(options: RecorderOptions) {
+  constructor(options: EventRecorderOptions) {
     this.#options = options;
   }
 
-  record(about: KubeObject, note: Note, action: string): void {
-    const promise = this.#write(about, note, action)
+  record(object: KubeObject, event: EventSpec, action: string): void {
+    const promise = this.#write(object, event, action)
       .catch((error: unknown) => this.#options.onError(error))
       .finally(() => this.#pending.delete(promise));
     this.#pending.add(promise);
@@ -42,19 +42,19 @@ export class Recorder {
     await Promise.allSettled(this.#pending);
   }
 
-  async #write(about: KubeObject, note: Note, action: string): Promise<void> {
+  async #write(object: KubeObject, event: EventSpec, action: string): Promise<void> {
     const { client, clock, identity } = this.#options;
     const now = clock.now();
-    const said = note.message.length > 1024 ? `${note.message.slice(0, 1023)}…` : note.message;
-    const key = `${about.metadata.uid}/${note.reason}/${said}`;
-    const known = this.#series.get(key);
-    if (known !== undefined) {
-      known.count += 1;
-      if (now - known.toldAt < quietMs) return;
-      known.toldAt = now;
-      const series = { count: known.count, lastObservedTime: microTime(now) };
+    const message = event.message.length > 1024 ? `${event.message.slice(0, 1023)}…` : event.message;
+    const key = `${object.metadata.uid}/${event.reason}/${message}`;
+    const existing = this.#series.get(key);
+    if (existing !== undefined) {
+      existing.count += 1;
+      if (now - existing.writtenAt < seriesUpdateIntervalMs) return;
+      existing.writtenAt = now;
+      const series = { count: existing.count, lastObservedTime: microTime(now) };
       try {
-        await client.mergePatch(Builtin.Event, { namespace: known.namespace, name: known.name }, { series });
+        await client.mergePatch(Builtin.Event, { namespace: existing.namespace, name: existing.name }, { series });
         return;
       } catch (error) {
         // The API server forgets Events after an hour: it is news again.
@@ -62,11 +62,11 @@ export class Recorder {
         this.#series.delete(key);
       }
     }
-    const namespace = about.metadata.namespace ?? 'default';
-    this.#made += 1;
-    const name = `${about.metadata.name}.${now.toString(16)}${this.#made.toString(16).padStart(4, '0')}`;
-    if (this.#series.size >= remembered) this.#series.delete(this.#series.keys().next().value ?? '');
-    this.#series.set(key, { namespace, name, count: 1, toldAt: now });
+    const namespace = object.metadata.namespace ?? 'default';
+    this.#createdCount += 1;
+    const name = `${object.metadata.name}.${now.toString(16)}${this.#createdCount.toString(16).padStart(4, '0')}`;
+    if (this.#series.size >= maxTrackedSeries) this.#series.delete(this.#series.keys().next().value ?? '');
+    this.#series.set(key, { namespace, name, count: 1, writtenAt: now });
     await client.create(Builtin.Event, {
       apiVersion: apiVersionOf(Builtin.Event),
       kind: 'Event',
@@ -75,21 +75,21 @@ export class Recorder {
       reportingController: 'openstack-operator',
       reportingInstance: identity,
       action,
-      reason: note.reason,
-      type: note.type,
-      note: said,
+      reason: event.reason,
+      type: event.type,
+      note: message,
       regarding: {
-        apiVersion: about.apiVersion,
-        kind: about.kind,
+        apiVersion: object.apiVersion,
+        kind: object.kind,
         namespace,
-        name: about.metadata.name,
-        uid: about.metadata.uid,
+        name: object.metadata.name,
+        uid: object.metadata.uid,
       },
     });
   }
 }
 
-export interface RecorderOptions {
+export interface EventRecorderOptions {
   readonly client: KubeClient;
   readonly clock: Clock;
   /** Name of this process, unique among replicas. */

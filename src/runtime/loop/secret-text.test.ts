@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { withoutSecrets } from './secret-text.ts';
+import { redactSecrets } from './secret-text.ts';
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 const bytes = (text: string): string[] => Buffer.from(text).toString('hex').match(/../g) ?? [];
@@ -9,7 +9,7 @@ const units = (text: string): string[] =>
 const quoted = (text: string): string => JSON.stringify(text).slice(1, -1);
 
 /** A way to write a value down, and how many characters of that four bytes of it take at most. */
-const forms: Readonly<Record<string, readonly [(value: string) => string, number]>> = {
+const encodings: Readonly<Record<string, readonly [(value: string) => string, number]>> = {
   plain: [(value) => value, 4],
   'for a URL': [encodeURIComponent, 12],
   'for a form': [(value) => new URLSearchParams({ v: value }).toString().slice(2), 12],
@@ -81,11 +81,11 @@ const secret = fc
   .filter((value) => value.trim() === value && new Set(value).size > 5);
 
 /** The pieces of so many characters that a text still has of what was written down. */
-function leftOf(written: string, text: string, length: number): string[] {
-  const pieces = Array.from({ length: Math.max(0, written.length - length + 1) }, (_, at) =>
-    written.slice(at, at + length),
+function leakedFragments(encoded: string, text: string, length: number): string[] {
+  const fragments = Array.from({ length: Math.max(0, encoded.length - length + 1) }, (_, at) =>
+    encoded.slice(at, at + length),
   );
-  return pieces.filter((piece) => text.includes(piece));
+  return fragments.filter((fragment) => text.includes(fragment));
 }
 
 describe('withoutSecrets', () => {
@@ -102,19 +102,19 @@ describe('withoutSecrets', () => {
     { text: 'see http://host:80/path', values: [], clean: 'see http://host:80/path' },
     { text: 'password hunter2! refused', values: ['hunter2!\n'], clean: 'password *** refused' },
   ])('makes of $text: $clean', ({ text, values, clean }) => {
-    expect(withoutSecrets(text, values)).toBe(clean);
+    expect(redactSecrets(text, values)).toBe(clean);
   });
 
-  it.each(Object.entries(forms))('finds a value %s, wherever the text was cut', (_, [write, four]) => {
+  it.each(Object.entries(encodings))('finds a value %s, wherever the text was cut', (_, [encode, fragmentLength]) => {
     const around = fc.constantFrom('', ' | ', '\n~ ~ ~ ');
     fc.assert(
       fc.property(secret, around, around, fc.nat(), (value, before, after, at) => {
-        const written = write(value);
-        const text = Buffer.from(`${before}${written}${after}`);
+        const encoded = encode(value);
+        const text = Buffer.from(`${before}${encoded}${after}`);
         const parts = [text, text.subarray(at % text.length), text.subarray(0, at % text.length)];
-        for (const given of parts.map((part) => part.toString())) {
-          const clean = withoutSecrets(given, [value]);
-          expect(leftOf(written, clean, four)).toEqual([]);
+        for (const input of parts.map((part) => part.toString())) {
+          const redacted = redactSecrets(input, [value]);
+          expect(leakedFragments(encoded, redacted, fragmentLength)).toEqual([]);
         }
       }),
     );
@@ -125,10 +125,10 @@ describe('withoutSecrets', () => {
     fc.assert(
       fc.property(secret, noise, noise, fc.constantFrom('base64', 'base64url'), (value, before, after, alphabet) => {
         const whole = Buffer.concat([before, Buffer.from(value), after]);
-        const clean = withoutSecrets(`data: ${whole.toString(alphabet)}`, [value]);
+        const redacted = redactSecrets(`data: ${whole.toString(alphabet)}`, [value]);
         const [begin, end] = [before.length, before.length + Buffer.from(value).length].map((at) => (at * 4) / 3);
-        const written = whole.toString(alphabet).slice(Math.floor(begin ?? 0), Math.ceil(end ?? 0));
-        expect(leftOf(written, clean, 4)).toEqual([]);
+        const encoded = whole.toString(alphabet).slice(Math.floor(begin ?? 0), Math.ceil(end ?? 0));
+        expect(leakedFragments(encoded, redacted, 4)).toEqual([]);
       }),
     );
   });
@@ -137,14 +137,14 @@ describe('withoutSecrets', () => {
     const line = 'MIGHAgEAMBMGByqGSM49AgEG';
     const key = `-----BEGIN KEY-----\n${line}\n-----END KEY-----\n`;
     const script = 'import json\nprint(json)\n';
-    expect(withoutSecrets(`import json: ${line}`, [key, script])).toBe('import json: ***');
+    expect(redactSecrets(`import json: ${line}`, [key, script])).toBe('import json: ***');
   });
 
   it('reads a linear number of characters when the text and the value repeat one character', () => {
     const charactersRead = (length: number): number => {
       const compared = vi.spyOn(String.prototype, 'charCodeAt');
       const copied = vi.spyOn(String.prototype, 'slice');
-      withoutSecrets('a'.repeat(length / 2), ['a'.repeat(length)]);
+      redactSecrets('a'.repeat(length / 2), ['a'.repeat(length)]);
       const count = copied.mock.results.reduce((sum, { value }) => sum + value.length, compared.mock.calls.length);
       vi.restoreAllMocks();
       return count;
@@ -160,6 +160,6 @@ describe('withoutSecrets', () => {
     const passwords = fc.array(fc.string({ minLength: 12, maxLength: 32, unit: fc.constantFrom(...'ghjkwXYZ') }), {
       maxLength: 20,
     });
-    fc.assert(fc.property(passwords, (values) => withoutSecrets(log, values) === log));
+    fc.assert(fc.property(passwords, (values) => redactSecrets(log, values) === log));
   });
 });

@@ -4,89 +4,93 @@
  * Where the text begins or ends, three characters of it are enough: logs are cut anywhere. Takes as long as text and values
  * are long: others write both.
  */
-export function withoutSecrets(text: string, values: readonly string[]): string {
-  const traces = values.flatMap(partsOf).flatMap(tracesOf);
-  const spans = readingsOf(text).flatMap((reading) => {
-    const as = { bytes: reading, hex: readBy(digits, reading), base64: readBy(base64, reading) };
-    return traces.flatMap((trace) => spansOf(trace, as[trace.as]));
+export function redactSecrets(text: string, values: readonly string[]): string {
+  const patterns = values.flatMap(secretSearchTerms).flatMap(searchPatterns);
+  const spans = allDecodings(text).flatMap((decoded) => {
+    const byEncoding = {
+      bytes: decoded,
+      hex: mapToAlphabet(hexAlphabet, decoded),
+      base64: mapToAlphabet(base64Alphabet, decoded),
+    };
+    return patterns.flatMap((pattern) => findSpans(pattern, byEncoding[pattern.encoding]));
   });
   return (
-    replaced(text, spans)
+    maskSpans(text, spans)
       .replaceAll(/:\/\/[^\s/@]+@/g, '://***@')
       // The second and later hosts of rabbit://user:password@one,user:password@two.
       .replaceAll(/,[^\s/@,:]+:[^\s/@,]+@/g, ',***@')
   );
 }
 
-const escapedAtMost = 2;
+const maxEscapeLayers = 2;
 /** Shorter ones would be found in any text. */
-const shortest = 3;
+const minMatchLength = 3;
 
 /**
  * What is looked for of a value. Made by hand, it often ends with a line break. Of a file with lines of its own only keys
  * are looked for: its words are in any log.
  */
-export function partsOf(value: string): string[] {
+export function secretSearchTerms(value: string): string[] {
   const trimmed = value.trim();
   const parts = trimmed.includes('\n')
     ? trimmed.split(/\r?\n/).filter((line) => /^[A-Za-z0-9+/=]{16,}$/.test(line))
     : [value, trimmed, trimmed.replaceAll(' ', '+')];
-  return [...new Set(parts)].filter((part) => part.length >= shortest);
+  return [...new Set(parts)].filter((part) => part.length >= minMatchLength);
 }
 
 /** How a value shows: characters that stand one after the other in one way to read the text. */
-interface Trace {
-  readonly as: 'bytes' | 'hex' | 'base64';
+interface SearchPattern {
+  readonly encoding: 'bytes' | 'hex' | 'base64';
   readonly text: string;
   /** The least of it that counts where the text begins or ends with it. */
-  readonly least: number;
+  readonly minLength: number;
   /** Characters before and after that tell something of it, too. */
   readonly before?: number;
   readonly after?: number;
 }
 
-function tracesOf(value: string): Trace[] {
+function searchPatterns(value: string): SearchPattern[] {
   const bytes = Buffer.from(value);
   // What stands before it in the same base64 decides by which bits of a character it begins.
-  const inBase64 = [0, 1, 2].map((offset): Trace => {
+  const inBase64 = [0, 1, 2].map((offset): SearchPattern => {
     const whole = Buffer.concat([Buffer.alloc(offset), bytes]);
     const bits = whole.length * 8;
     const text = whole.toString('base64').slice(Math.ceil((offset * 8) / 6), Math.floor(bits / 6));
-    return { as: 'base64', text, least: 4, before: offset === 0 ? 0 : 1, after: bits % 6 === 0 ? 0 : 1 };
+    return { encoding: 'base64', text, minLength: 4, before: offset === 0 ? 0 : 1, after: bits % 6 === 0 ? 0 : 1 };
   });
   return [
-    { as: 'bytes', text: bytes.toString('latin1'), least: shortest },
-    { as: 'hex', text: bytes.toString('hex'), least: 2 * shortest },
+    { encoding: 'bytes', text: bytes.toString('latin1'), minLength: minMatchLength },
+    { encoding: 'hex', text: bytes.toString('hex'), minLength: 2 * minMatchLength },
     ...inBase64.filter(({ text }) => text.length >= 4),
   ];
 }
 
 /** One way to read a text: characters, and which part of the text each stands for. */
-interface Reading {
+interface DecodedText {
   readonly bytes: string;
   readonly from: readonly number[];
   readonly to: readonly number[];
 }
 
 /** As it is written, and with every layer of escapes taken off, in every order that makes a difference. */
-function readingsOf(text: string): readonly Reading[] {
-  const found = new Map<string, Reading>();
-  const add = (reading: Reading, layers: number): void => {
-    if (found.has(reading.bytes)) return;
-    found.set(reading.bytes, reading);
-    if (layers < escapedAtMost) for (const escape of escapes) add(unescaped(reading, escape), layers + 1);
+function allDecodings(text: string): readonly DecodedText[] {
+  const found = new Map<string, DecodedText>();
+  const add = (decoded: DecodedText, layers: number): void => {
+    if (found.has(decoded.bytes)) return;
+    found.set(decoded.bytes, decoded);
+    if (layers < maxEscapeLayers) for (const escape of escapes) add(decodeEscapes(decoded, escape), layers + 1);
   };
-  add(asWritten(text), 0);
+  add(decodeLiteral(text), 0);
   return [...found.values()];
 }
 
 /** Writes a reading down, one part of the text after the other. */
-class Reader {
+class DecodedTextBuilder {
   readonly from: number[] = [];
   readonly to: number[] = [];
   bytes = '';
 
-  read(bytes: string, from: number, to: number): void {
+  append(bytes: string, from: number, to: number): void {
     this.bytes += bytes;
     for (let index = 0; index < bytes.length; index += 1) {
       this.from.push(from);
@@ -95,11 +99,11 @@ class Reader {
   }
 }
 
-function asWritten(text: string): Reading {
-  const reader = new Reader();
-  let at = 0;
-  for (const character of text) reader.read(utf8(character), at, (at += character.length));
-  return reader;
+function decodeLiteral(text: string): DecodedText {
+  const builder = new DecodedTextBuilder();
+  let position = 0;
+  for (const character of text) builder.append(utf8(character), position, (position += character.length));
+  return builder;
 }
 
 /** Its bytes, without what is left of a character that was cut. */
@@ -109,97 +113,100 @@ function utf8(text: string): string {
 }
 
 /** What stands for a character, and that character as bytes. */
-interface Escape {
-  readonly form: RegExp;
-  readonly read: (groups: readonly (string | undefined)[]) => string;
+interface EscapeSyntax {
+  readonly regex: RegExp;
+  readonly decode: (groups: readonly (string | undefined)[]) => string;
 }
 
-const control: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', f: '\f' };
+const controlEscapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', f: '\f' };
 const entities: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 const byteOf = (digits: string, radix: number): string => String.fromCharCode(Number.parseInt(digits, radix));
 
 /** Of URLs; of numbers of C; of JSON, Python and shells; of HTML. */
-const escapes: readonly Escape[] = [
-  { form: /%([0-9a-f]{2})/gi, read: ([byte = '']) => byteOf(byte, 16) },
-  { form: /0x([0-9a-f]{2})[\s,]*/gi, read: ([byte = '']) => byteOf(byte, 16) },
+const escapes: readonly EscapeSyntax[] = [
+  { regex: /%([0-9a-f]{2})/gi, decode: ([byte = '']) => byteOf(byte, 16) },
+  { regex: /0x([0-9a-f]{2})[\s,]*/gi, decode: ([byte = '']) => byteOf(byte, 16) },
   {
-    form: /\\(?:x([0-9a-f]{2})|([0-3][0-7]{2})|(u[0-9a-f]{4}(?:(?<=ud[89ab]..)\\ud[c-f][0-9a-f]{2})?)|([^xu]))/gis,
-    read: ([hex, octal, unicode, one = '']) =>
+    regex: /\\(?:x([0-9a-f]{2})|([0-3][0-7]{2})|(u[0-9a-f]{4}(?:(?<=ud[89ab]..)\\ud[c-f][0-9a-f]{2})?)|([^xu]))/gis,
+    decode: ([hex, octal, unicode, escapedCharacter = '']) =>
       hex !== undefined
         ? byteOf(hex, 16)
         : octal !== undefined
           ? byteOf(octal, 8)
           : unicode !== undefined
             ? utf8(JSON.parse(`"\\${unicode.toLowerCase()}"`) as string)
-            : (control[one] ?? one),
+            : (controlEscapes[escapedCharacter] ?? escapedCharacter),
   },
   {
-    form: /&(?:#x([0-9a-f]{1,5})|#([0-9]{1,6})|(amp|lt|gt|quot|apos));/g,
-    read: ([hex, decimal, name = '']) =>
+    regex: /&(?:#x([0-9a-f]{1,5})|#([0-9]{1,6})|(amp|lt|gt|quot|apos));/g,
+    decode: ([hex, decimal, name = '']) =>
       entities[name] ?? utf8(String.fromCodePoint(hex === undefined ? Number(decimal) : Number.parseInt(hex, 16))),
   },
 ];
 
 /** The same, with one layer of such escapes taken off. */
-function unescaped(reading: Reading, { form, read }: Escape): Reading {
-  const { bytes, from, to } = reading;
-  if (bytes.search(form) === -1) return reading;
-  const reader = new Reader();
-  let done = 0;
+function decodeEscapes(decoded: DecodedText, { regex, decode }: EscapeSyntax): DecodedText {
+  const { bytes, from, to } = decoded;
+  if (bytes.search(regex) === -1) return decoded;
+  const builder = new DecodedTextBuilder();
+  let consumed = 0;
   const copy = (end: number): void => {
-    for (; done < end; done += 1) reader.read(bytes[done] ?? '', from[done] ?? 0, to[done] ?? 0);
+    for (; consumed < end; consumed += 1) builder.append(bytes[consumed] ?? '', from[consumed] ?? 0, to[consumed] ?? 0);
   };
-  for (const match of bytes.matchAll(form)) {
+  for (const match of bytes.matchAll(regex)) {
     const [whole, ...groups] = match;
     copy(match.index);
-    done += whole.length;
-    reader.read(read(groups), from[match.index] ?? 0, to[done - 1] ?? 0);
+    consumed += whole.length;
+    builder.append(decode(groups), from[match.index] ?? 0, to[consumed - 1] ?? 0);
   }
   copy(bytes.length);
-  return reader;
+  return builder;
 }
 
 /** What each byte is in another alphabet: nothing where it only separates, a dot where it is none of it. */
-function alphabet(read: (character: string) => string): readonly string[] {
-  return Array.from({ length: 256 }, (_, code) => read(String.fromCharCode(code)));
+function buildAlphabet(mapCharacter: (character: string) => string): readonly string[] {
+  return Array.from({ length: 256 }, (_, code) => mapCharacter(String.fromCharCode(code)));
 }
 
-const digits = alphabet((character) =>
+const hexAlphabet = buildAlphabet((character) =>
   /[\s:,-]/.test(character) ? '' : /[0-9a-f]/i.test(character) ? character.toLowerCase() : '.',
 );
-const plainBase64: Readonly<Record<string, string>> = { '-': '+', _: '/' };
-const base64 = alphabet((character) =>
-  /\s/.test(character) ? '' : /[A-Za-z0-9+/]/.test(character) ? character : (plainBase64[character] ?? '.'),
+const urlSafeToStandard: Readonly<Record<string, string>> = { '-': '+', _: '/' };
+const base64Alphabet = buildAlphabet((character) =>
+  /\s/.test(character) ? '' : /[A-Za-z0-9+/]/.test(character) ? character : (urlSafeToStandard[character] ?? '.'),
 );
 
-function readBy(alphabet: readonly string[], { bytes, from, to }: Reading): Reading {
-  const reader = new Reader();
-  for (let at = 0; at < bytes.length; at += 1)
-    reader.read(alphabet[bytes.charCodeAt(at)] ?? '.', from[at] ?? 0, to[at] ?? 0);
-  return reader;
+function mapToAlphabet(alphabet: readonly string[], { bytes, from, to }: DecodedText): DecodedText {
+  const builder = new DecodedTextBuilder();
+  for (let position = 0; position < bytes.length; position += 1)
+    builder.append(alphabet[bytes.charCodeAt(position)] ?? '.', from[position] ?? 0, to[position] ?? 0);
+  return builder;
 }
 
 /** Without the character that begins it: `#128512;`. */
-const longestEscape = 8;
+const maxEscapeLength = 8;
 
 type Span = readonly [number, number];
 
 /** Where it stands in the text: whole anywhere, its end where the text begins, its beginning where the text ends. */
-function spansOf({ text, least, before = 0, after = 0 }: Trace, { bytes, from, to }: Reading): Span[] {
+function findSpans(
+  { text, minLength, before = 0, after = 0 }: SearchPattern,
+  { bytes, from, to }: DecodedText,
+): Span[] {
   const spans: Span[] = [];
   const last = bytes.length - 1;
   const add = (begin: number, end: number): void =>
     void spans.push([from[Math.max(0, begin - before)] ?? 0, to[Math.min(last, end - 1 + after)] ?? 0]);
-  const begun = begunIn(text, bytes, least);
-  for (let end = text.length; end <= begun.length; end += 1)
-    if (begun[end - 1] === text.length) add(end - text.length, end);
-  const beginning = reversed(bytes.slice(0, text.length + longestEscape));
-  const ended = begunIn(reversed(text.slice(-bytes.length)), beginning, least);
+  const prefixLengths = prefixMatchLengths(text, bytes, minLength);
+  for (let end = text.length; end <= prefixLengths.length; end += 1)
+    if (prefixLengths[end - 1] === text.length) add(end - text.length, end);
+  const prefix = reversed(bytes.slice(0, text.length + maxEscapeLength));
+  const suffixLengths = prefixMatchLengths(reversed(text.slice(-bytes.length)), prefix, minLength);
   // Half an escape may stand before or after what is left of it.
-  for (let half = 0; half <= longestEscape; half += 1) {
-    const [head = 0, tail = 0] = [ended.at(-1 - half), begun.at(-1 - half)];
-    if (head >= least) add(half, half + head);
-    if (tail >= least) add(bytes.length - half - tail, bytes.length - half);
+  for (let partialEscape = 0; partialEscape <= maxEscapeLength; partialEscape += 1) {
+    const [head = 0, tail = 0] = [suffixLengths.at(-1 - partialEscape), prefixLengths.at(-1 - partialEscape)];
+    if (head >= minLength) add(partialEscape, partialEscape + head);
+    if (tail >= minLength) add(bytes.length - partialEscape - tail, bytes.length - partialEscape);
   }
   return spans;
 }
@@ -208,33 +215,33 @@ function spansOf({ text, least, before = 0, after = 0 }: Trace, { bytes, from, t
  * How much of the beginning of `value` ends at each character of `text`; empty where not even the least of it stands there.
  * By Knuth, Morris and Pratt: it takes as long as both are, whatever is in them.
  */
-function begunIn(value: string, text: string, least: number): Uint32Array {
-  if (!text.includes(value.slice(0, least))) return new Uint32Array();
-  const beginning = value.slice(0, text.length);
-  const both = `${beginning}\uffff${text}`;
-  const begun = new Uint32Array(both.length);
-  for (let at = 1, length = 0; at < both.length; at += 1) {
-    while (length > 0 && both.charCodeAt(at) !== both.charCodeAt(length)) length = begun[length - 1] ?? 0;
-    if (both.charCodeAt(at) === both.charCodeAt(length)) length += 1;
-    begun[at] = length;
+function prefixMatchLengths(value: string, text: string, minLength: number): Uint32Array {
+  if (!text.includes(value.slice(0, minLength))) return new Uint32Array();
+  const prefix = value.slice(0, text.length);
+  const both = `${prefix}\uffff${text}`;
+  const prefixLengths = new Uint32Array(both.length);
+  for (let position = 1, length = 0; position < both.length; position += 1) {
+    while (length > 0 && both.charCodeAt(position) !== both.charCodeAt(length)) length = prefixLengths[length - 1] ?? 0;
+    if (both.charCodeAt(position) === both.charCodeAt(length)) length += 1;
+    prefixLengths[position] = length;
   }
-  return begun.subarray(beginning.length + 1);
+  return prefixLengths.subarray(prefix.length + 1);
 }
 
 function reversed(text: string): string {
   let backwards = '';
-  for (let at = text.length - 1; at >= 0; at -= 1) backwards += text[at];
+  for (let position = text.length - 1; position >= 0; position -= 1) backwards += text[position];
   return backwards;
 }
 
-function replaced(text: string, spans: readonly Span[]): string {
-  let clean = '';
-  let done = 0;
+function maskSpans(text: string, spans: readonly Span[]): string {
+  let masked = '';
+  let consumed = 0;
   for (const [begin, end] of spans.toSorted(([a], [b]) => a - b)) {
-    if (end <= done) continue;
+    if (end <= consumed) continue;
     // What meets or covers the one before is one with it.
-    if (begin > done || clean === '') clean += `${text.slice(done, begin)}***`;
-    done = end;
+    if (begin > consumed || masked === '') masked += `${text.slice(consumed, begin)}***`;
+    consumed = end;
   }
-  return (clean + text.slice(done)).replaceAll(/\*\*\*={1,2}/g, '***');
+  return (masked + text.slice(consumed)).replaceAll(/\*\*\*={1,2}/g, '***');
 }

@@ -1,48 +1,63 @@
-import { act } from '../../effects/act.ts';
-import { hold, isHeld, release } from '../../effects/finalizer.ts';
-import { keepLedger } from '../../effects/ledger.ts';
-import type { EffectResult, Hands } from '../../effects/ports.ts';
+import { executeEffect } from '../../effects/act.ts';
+import { addFinalizer, canSkipAddingFinalizer, removeFinalizer } from '../../effects/finalizer.ts';
+import { writeCheckpointToSecret } from '../../effects/ledger.ts';
+import type { EffectResult, EffectContext } from '../../effects/ports.ts';
 import { Builtin, refOf, type KubeObject } from '../../kube/object.ts';
 import { FINALIZER } from '../../machines/engine/annotations.ts';
-import type { Due, Note } from '../../machines/engine/child.ts';
-import type { Kind } from '../../machines/engine/kind.ts';
-import { isWorthKeeping, ledgerText, type Lesson } from '../../machines/engine/ledger.ts';
-import type { Effect } from '../../machines/engine/machine/machine.ts';
-import type { View } from '../../machines/engine/observe.ts';
-import { controllerOf } from '../../machines/engine/ownership.ts';
+import type { Action, EventSpec } from '../../machines/engine/child.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { needsPersisting, serializeCheckpoint, type CheckpointPatch } from '../../machines/engine/ledger.ts';
+import type { MachineEffect } from '../../machines/engine/machine/machine.ts';
+import type { ObservedState } from '../../machines/engine/observe.ts';
+import { getControllerRef } from '../../machines/engine/ownership.ts';
 import type { ReconcileContext } from './context.ts';
-import type { Look } from './look.ts';
-import { recordOf } from './world.ts';
+import type { ReconcileEvaluation } from './look.ts';
+import { readCheckpointSource } from './world.ts';
 
 /** One thing that is to be done now. */
-export interface Work {
-  readonly effect: Effect;
-  readonly begin: (hands: Hands) => Promise<EffectResult | void>;
-  readonly note?: Note;
+export interface PlannedAction {
+  readonly effect: MachineEffect;
+  readonly execute: (effectContext: EffectContext) => Promise<EffectResult | void>;
+  readonly event?: EventSpec;
   /** Done for another spec than the present one it does harm: the resource is read once more before it. */
-  readonly isGrave: boolean;
+  readonly needsLiveRead: boolean;
   /** What is not to be asked for twice in one reconcile: a deletion that the cache does not show yet, a search. */
-  readonly once?: string;
+  readonly dedupeKey?: string;
 }
 
 /** The effects of the state that have something to do. The finalizer comes alone and first: nothing may be made before it. */
-export function workFor(context: ReconcileContext, kind: Kind, { cr, view, decision, ahead }: Look): Work[] {
-  const work: Work[] = [];
+export function planActions(
+  context: ReconcileContext,
+  kind: KindDefinition,
+  { cr, observed, decision, writeAhead }: ReconcileEvaluation,
+): PlannedAction[] {
+  const actions: PlannedAction[] = [];
   // What has to be on record before something is done is written in whatever state that is.
-  const writes = decision.effects.some(({ verb }) => verb === 'remember');
-  if (ahead.length > 0 && !writes) work.push(...recordWork(context, kind, cr, view, ahead));
+  const savesCheckpoint = decision.effects.some(({ verb }) => verb === 'remember');
+  if (writeAhead.length > 0 && !savesCheckpoint)
+    actions.push(...planCheckpointSave(context, kind, cr, observed, writeAhead));
   for (const effect of decision.effects) {
     switch (effect.verb) {
       case 'hold':
-        if (isHeld(cr, context.operator)) break;
-        return [{ effect, isGrave: false, begin: (hands) => hold(kind.type, cr, context.operator, hands) }];
+        if (canSkipAddingFinalizer(cr, context.operatorNamespace)) break;
+        return [
+          {
+            effect,
+            needsLiveRead: false,
+            execute: (effectContext) => addFinalizer(kind.type, cr, context.operatorNamespace, effectContext),
+          },
+        ];
       case 'release':
         // If only other finalizers remain, the reconcile continues and updates the status.
         if (cr.metadata.finalizers?.includes(FINALIZER) !== true) break;
-        work.push({ effect, isGrave: false, begin: (hands) => release(kind.type, cr, hands) });
+        actions.push({
+          effect,
+          needsLiveRead: false,
+          execute: (effectContext) => removeFinalizer(kind.type, cr, effectContext),
+        });
         break;
       case 'remember':
-        work.push(...recordWork(context, kind, cr, view, ahead));
+        actions.push(...planCheckpointSave(context, kind, cr, observed, writeAhead));
         break;
       case 'generate':
       case 'require':
@@ -50,83 +65,90 @@ export function workFor(context: ReconcileContext, kind: Kind, { cr, view, decis
       case 'run':
       case 'claim':
       case 'remove':
-        for (const due of view.dues.get(effect.child ?? '') ?? []) {
-          if ('noted' in due && ahead.includes(due.noted)) continue;
-          const note = noteFor(due);
-          const once = onceFor(due);
-          work.push({
+        for (const action of observed.actions.get(effect.child ?? '') ?? []) {
+          if ('writeAhead' in action && writeAhead.includes(action.writeAhead)) continue;
+          const event = eventFor(action);
+          const dedupeKey = dedupeKeyFor(action);
+          actions.push({
             effect,
-            isGrave: isGrave(due) || givesAnOwner(context, due),
-            begin: (hands) => act(due, hands),
-            ...(note === undefined ? {} : { note }),
-            ...(once === undefined ? {} : { once }),
+            needsLiveRead: needsLiveRead(action) || addsControllerReference(context, action),
+            execute: (effectContext) => executeEffect(action, effectContext),
+            ...(event === undefined ? {} : { event }),
+            ...(dedupeKey === undefined ? {} : { dedupeKey }),
           });
         }
         break;
     }
   }
-  return work;
+  return actions;
 }
 
 /** Writes the record, where the durable one says less. */
-function recordWork(
+function planCheckpointSave(
   context: ReconcileContext,
-  kind: Kind,
+  kind: KindDefinition,
   cr: KubeObject,
-  { ledger, dues }: View,
-  ahead: readonly Lesson[],
-): Work[] {
-  const { secret: keeper, durable, lacksProof, prove } = recordOf(context, kind, cr);
-  if (keeper === undefined || !(lacksProof || isWorthKeeping(ledger, durable))) return [];
+  { checkpoint, actions }: ObservedState,
+  writeAhead: readonly CheckpointPatch[],
+): PlannedAction[] {
+  const { secret: checkpointSecret, durable, needsSigning, sign } = readCheckpointSource(context, kind, cr);
+  if (checkpointSecret === undefined || !(needsSigning || needsPersisting(checkpoint, durable))) return [];
   // Of two writes to one Secret at once one is a Conflict; the record has its turn in the next round.
-  if (ahead.length === 0 && (dues.get(kind.plan.recordOn ?? '') ?? []).length > 0) return [];
-  const text = ledgerText(ledger, prove);
-  return [{ effect: { verb: 'remember' }, isGrave: false, begin: (hands) => keepLedger(keeper, text, hands) }];
+  if (writeAhead.length === 0 && (actions.get(kind.plan.checkpointSecret ?? '') ?? []).length > 0) return [];
+  const text = serializeCheckpoint(checkpoint, sign);
+  return [
+    {
+      effect: { verb: 'remember' },
+      needsLiveRead: false,
+      execute: (effectContext) => writeCheckpointToSecret(checkpointSecret, text, effectContext),
+    },
+  ];
 }
 
 /** A new Job, a deletion, and every change of what is wanted. What is missing or was hurt is made as it was. */
-function isGrave(due: Due): boolean {
-  if (due.verb === 'create') return due.type === Builtin.Job;
-  if (due.verb === 'apply') return isUpdate(due);
-  return due.verb !== 'generate' && due.verb !== 'reclaim';
+function needsLiveRead(action: Action): boolean {
+  if (action.verb === 'create') return action.type === Builtin.Job;
+  if (action.verb === 'apply') return isUpdate(action);
+  return action.verb !== 'generate' && action.verb !== 'reclaim';
 }
 
 /**
  * What has lost its owner may have been orphaned, by a deletion that is not seen yet: with its owner back, it would go
  * with that.
  */
-function givesAnOwner({ caches }: ReconcileContext, due: Due): boolean {
-  if (due.verb !== 'apply' && due.verb !== 'patch') return false;
-  const ref = due.verb === 'apply' ? refOf(due.object) : due.ref;
-  const live = caches.get(due.type, ref);
-  const owners = (due.verb === 'apply' ? due.object : (due.patch as Partial<KubeObject>)).metadata?.ownerReferences;
-  const isGiven = owners?.some(({ controller }) => controller === true) === true;
-  return isGiven && live !== undefined && controllerOf(live) === undefined;
+function addsControllerReference({ caches }: ReconcileContext, action: Action): boolean {
+  if (action.verb !== 'apply' && action.verb !== 'patch') return false;
+  const ref = action.verb === 'apply' ? refOf(action.object) : action.ref;
+  const live = caches.get(action.type, ref);
+  const owners = (action.verb === 'apply' ? action.object : (action.patch as Partial<KubeObject>)).metadata
+    ?.ownerReferences;
+  const setsController = owners?.some(({ controller }) => controller === true) === true;
+  return setsController && live !== undefined && getControllerRef(live) === undefined;
 }
 
 /** Not a repair: something else is wanted than before. */
-function isUpdate({ cause }: Extract<Due, { verb: 'apply' }>): boolean {
+function isUpdate({ cause }: Extract<Action, { verb: 'apply' }>): boolean {
   return cause === 'desiredState';
 }
 
-function onceFor(due: Due): string | undefined {
-  if (due.verb === 'delete') return due.uid;
-  return due.verb === 'reclaim' ? `${due.type.kind}/${due.object.metadata.name}` : undefined;
+function dedupeKeyFor(action: Action): string | undefined {
+  if (action.verb === 'delete') return action.uid;
+  return action.verb === 'reclaim' ? `${action.type.kind}/${action.object.metadata.name}` : undefined;
 }
 
-function noteFor(due: Due): Work['note'] {
-  if (due.verb === 'create' && due.again === true) {
-    const message = `${due.type.kind}/${due.object.metadata.name} was deleted and has been recreated`;
+function eventFor(action: Action): PlannedAction['event'] {
+  if (action.verb === 'create' && action.isRecreation === true) {
+    const message = `${action.type.kind}/${action.object.metadata.name} was deleted and has been recreated`;
     return { type: 'Normal', reason: 'Repaired', message };
   }
-  if (due.verb === 'generate' && due.again) {
-    const message = `Secret/${due.object.metadata.name} was deleted and has been regenerated with new values`;
+  if (action.verb === 'generate' && action.isRecreation) {
+    const message = `Secret/${action.object.metadata.name} was deleted and has been regenerated with new values`;
     return { type: 'Warning', reason: 'SecretRegenerated', message };
   }
-  if (due.verb === 'create' || due.verb === 'generate' || due.verb === 'reclaim') return undefined;
-  const name = 'ref' in due ? due.ref.name : due.object.metadata.name;
+  if (action.verb === 'create' || action.verb === 'generate' || action.verb === 'reclaim') return undefined;
+  const name = 'ref' in action ? action.ref.name : action.object.metadata.name;
   const reasons = { apply: 'Repaired', rotate: 'Rotated', delete: 'Removed', patch: 'Changed' } as const;
-  const isRepair = due.verb === 'patch' && (due.repairs === true || !('spec' in due.patch));
-  const reason = due.verb === 'apply' && isUpdate(due) ? 'Updated' : isRepair ? 'Repaired' : reasons[due.verb];
-  return { type: 'Normal', reason, message: `${due.type.kind}/${name}: ${due.why}` };
+  const isRepair = action.verb === 'patch' && (action.revertsDrift === true || !('spec' in action.patch));
+  const reason = action.verb === 'apply' && isUpdate(action) ? 'Updated' : isRepair ? 'Repaired' : reasons[action.verb];
+  return { type: 'Normal', reason, message: `${action.type.kind}/${name}: ${action.why}` };
 }

@@ -1,114 +1,124 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { Annotation, Label } from '../../machines/engine/annotations.ts';
-import { membersOf, type Note } from '../../machines/engine/child.ts';
-import { parsedSpec, type Kind } from '../../machines/engine/kind.ts';
-import { isProven, readLedger, unprovenRecord, type Ledger } from '../../machines/engine/ledger.ts';
-import { controllerOf, isAdopted } from '../../machines/engine/ownership.ts';
-import { isKnown, proofOf, recordProof } from '../../machines/engine/proof.ts';
-import type { Resource } from '../../machines/engine/resource.ts';
+import { expandInstances, type EventSpec } from '../../machines/engine/child.ts';
+import { parseSpec, type KindDefinition } from '../../machines/engine/kind.ts';
 import {
-  childName,
-  type Attempts,
-  type Lookup,
-  type Scope,
-  type UnreadView,
-  type SecretView,
+  hasValidCheckpointSignature,
+  readCheckpoint,
+  sanitizeUnsignedCheckpoint,
+  type Checkpoint,
+} from '../../machines/engine/ledger.ts';
+import { getControllerRef, isAdoptionAuthorized } from '../../machines/engine/ownership.ts';
+import { isRecordedInStatus, ownershipSignature, checkpointSignature } from '../../machines/engine/proof.ts';
+import type { CustomResource } from '../../machines/engine/resource.ts';
+import {
+  managedResourceName,
+  type FailedJobAttempts,
+  type CacheReader,
+  type RenderContext,
+  type OversizedObject,
+  type CachedSecret,
 } from '../../machines/engine/scope.ts';
-import { settledIn } from '../../machines/engine/settled.ts';
-import { storedLedger, storedStatus } from '../../machines/engine/status/stored.ts';
-import type { Referrer, World } from '../../machines/engine/world.ts';
+import { trustedCompletedImages } from '../../machines/engine/settled.ts';
+import { readStatusCheckpoint, readStoredStatus } from '../../machines/engine/status/stored.ts';
+import type { ReferringResource, ClusterSnapshot } from '../../machines/engine/world.ts';
 import { nodeNamesOf } from '../../machines/parts/pods/daemon-set.ts';
 import type { Caches } from '../caches/caches.ts';
-import { mostSpecBytes } from '../caches/slim.ts';
+import { maxSpecBytes } from '../caches/slim.ts';
 import type { ReconcileContext } from './context.ts';
-import { keyFor } from './keys.ts';
+import { reconcileKey } from './keys.ts';
 
 /** What around a resource is being deleted, and it with it. */
-export type Ending = Pick<World, 'namespaceTerminating' | 'definitionTerminating' | 'parent'>;
+export type TerminationState = Pick<ClusterSnapshot, 'namespaceTerminating' | 'crdTerminating' | 'parent'>;
 
 /** What this reconcile knows already and the cluster may not show yet. */
-export interface Memory {
-  readonly ledger: Ledger;
-  readonly attempts: Attempts;
+export interface ReconcileProgress {
+  readonly checkpoint: Checkpoint;
+  readonly attempts: FailedJobAttempts;
 }
 
 /** Where the record of a resource lies besides its status, and whether it may be believed. */
-export interface RecordPlace {
+export interface CheckpointSource {
   /** Ours; undefined: there is no such Secret, or one that nothing proves ours. */
   readonly secret: KubeObject | undefined;
   /** What it says, where something proves it. */
   readonly durable: string | undefined;
   /** It says something that nothing proves. */
-  readonly isDoubtful: boolean;
+  readonly isUntrusted: boolean;
   /** It has to be written again for its proof alone. */
-  readonly lacksProof: boolean;
-  readonly prove: (text: string) => string;
+  readonly needsSigning: boolean;
+  readonly sign: (text: string) => string;
 }
 
 /**
  * A record is believed that bears its proof, or that lies where the status knows the Secret for its own (the operator's
  * key may have been lost), or where a person has vouched for the Secret.
  */
-export function recordOf(
-  { caches, hands }: Pick<ReconcileContext, 'caches' | 'hands'>,
-  kind: Kind,
+export function readCheckpointSource(
+  { caches, effectContext }: Pick<ReconcileContext, 'caches' | 'effectContext'>,
+  kind: KindDefinition,
   cr: KubeObject,
-): RecordPlace {
+): CheckpointSource {
   const { namespace = '', name } = cr.metadata;
-  const prover = { prove: hands.digest, namespace, kind: kind.declaration.kind, name };
-  const prove = (text: string): string => recordProof(prover, text);
-  const id = kind.plan.recordOn;
-  const called = childName(cr.metadata, id ?? '');
-  const found = id === undefined ? undefined : caches.get(Builtin.Secret, { namespace, name: called });
+  const signer = { sign: effectContext.digest, namespace, kind: kind.declaration.kind, name };
+  const sign = (text: string): string => checkpointSignature(signer, text);
+  const id = kind.plan.checkpointSecret;
+  const secretName = managedResourceName(cr.metadata, id ?? '');
+  const found = id === undefined ? undefined : caches.get(Builtin.Secret, { namespace, name: secretName });
   if (id === undefined || found === undefined)
-    return { secret: undefined, durable: undefined, isDoubtful: false, lacksProof: false, prove };
+    return { secret: undefined, durable: undefined, isUntrusted: false, needsSigning: false, sign };
   const { annotations = {} } = found.metadata;
-  const isVouchedFor = (): boolean => isAdopted(cr, found) || isKnown(storedLedger(cr), id, found);
-  const isOurs = annotations[Annotation.proof] === proofOf(prover, 'Secret', called) || isVouchedFor();
-  const record = annotations[Annotation.record];
-  const isProvenRecord = isProven(record, prove);
-  const isBelieved = isOurs && (isProvenRecord || isVouchedFor());
+  const isAdoptedOrTracked = (): boolean =>
+    isAdoptionAuthorized(cr, found) || isRecordedInStatus(readStatusCheckpoint(cr), id, found);
+  const isOwned =
+    annotations[Annotation.proof] === ownershipSignature(signer, 'Secret', secretName) || isAdoptedOrTracked();
+  const checkpointText = annotations[Annotation.record];
+  const hasValidSignature = hasValidCheckpointSignature(checkpointText, sign);
+  const isTrusted = isOwned && (hasValidSignature || isAdoptedOrTracked());
   return {
-    secret: isOurs ? found : undefined,
-    durable: !isBelieved ? undefined : isProvenRecord ? record : unprovenRecord(record),
-    isDoubtful: record !== undefined && !isBelieved,
-    lacksProof: record !== undefined && !isProvenRecord,
-    prove,
+    secret: isOwned ? found : undefined,
+    durable: !isTrusted ? undefined : hasValidSignature ? checkpointText : sanitizeUnsignedCheckpoint(checkpointText),
+    isUntrusted: checkpointText !== undefined && !isTrusted,
+    needsSigning: checkpointText !== undefined && !hasValidSignature,
+    sign,
   };
 }
 
 /** Everything around a resource that a decision looks at. Reads only. */
-export async function worldFor(
-  context: Pick<ReconcileContext, 'caches' | 'clock' | 'settings' | 'hands' | 'kinds' | 'redactor' | 'refusals'>,
-  kind: Kind,
-  cr: Resource<unknown>,
-  memory: Memory | undefined,
-  ending: Ending,
+export async function buildClusterSnapshot(
+  context: Pick<
+    ReconcileContext,
+    'caches' | 'clock' | 'config' | 'effectContext' | 'kinds' | 'redactor' | 'podEventDiagnoser'
+  >,
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+  progress: ReconcileProgress | undefined,
+  termination: TerminationState,
   signal: AbortSignal,
-): Promise<World & Pick<RecordPlace, 'durable'>> {
-  const { caches, clock, settings, hands, kinds } = context;
+): Promise<ClusterSnapshot & Pick<CheckpointSource, 'durable'>> {
+  const { caches, clock, config, effectContext, kinds } = context;
   const namespace = cr.metadata.namespace ?? '';
-  const stored = storedStatus(cr)?.machine;
-  const place = recordOf(context, kind, cr);
-  const speaker = {
-    key: keyFor(kind.declaration.kind, cr),
+  const stored = readStoredStatus(cr)?.machine;
+  const checkpointSource = readCheckpointSource(context, kind, cr);
+  const redactionScope = {
+    key: reconcileKey(kind.declaration.kind, cr),
     namespace,
-    secrets: () => secretNames(caches, kinds, kind, cr),
+    secrets: () => reachableSecretNames(caches, kinds, kind, cr),
   };
-  const own = caches
-    .ofOwner(Builtin.Pod, namespace, kind.declaration.kind, cr.metadata.name)
+  const ownPods = caches
+    .listByOwner(Builtin.Pod, namespace, kind.declaration.kind, cr.metadata.name)
     .filter(({ metadata }) => isComponent(kind, metadata.labels?.[Label.component] ?? ''));
-  const pods = await context.redactor.clean(own, speaker, signal);
-  const lookup: Lookup = {
+  const pods = await context.redactor.redact(ownPods, redactionScope, signal);
+  const lookup: CacheReader = {
     get: (type, ref) => caches.get(type, ref),
-    isUnread: (type, ref) => caches.isUnread(type, ref),
+    isExistenceUnknown: (type, ref) => caches.isUnsynced(type, ref),
     isServed: (type) => caches.isServed(type),
-    refusal: (uid) => context.refusals.of(uid),
-    labelled: (type) => caches.ofOwner(type, namespace, kind.declaration.kind, cr.metadata.name),
-    nodesRunning: (peer, component) =>
+    diagnosis: (uid) => context.podEventDiagnoser.messageFor(uid),
+    listLabeled: (type) => caches.listByOwner(type, namespace, kind.declaration.kind, cr.metadata.name),
+    nodesRunning: (dependency, component) =>
       nodeNamesOf(
         caches
-          .ofOwner(Builtin.Pod, namespace, peer.kind, peer.name)
+          .listByOwner(Builtin.Pod, namespace, dependency.kind, dependency.name)
           .filter(({ metadata }) => metadata.labels?.[Label.component] === component),
       ),
     podsOfDependents: () => podsOfDependents(caches, kinds, cr),
@@ -116,28 +126,32 @@ export async function worldFor(
     pods: (_, labels) =>
       pods.filter((pod) => Object.entries(labels).every(([name, value]) => pod.metadata.labels?.[name] === value)),
   };
-  const sight = { prove: hands.digest, lookup, settings };
-  const durable = isSupersededByStatus(kind, cr, place) ? undefined : place.durable;
+  const signatureContext = { sign: effectContext.digest, lookup, settings: config };
+  const durable = isSupersededByStatus(kind, cr, checkpointSource) ? undefined : checkpointSource.durable;
   return {
-    durable: place.durable,
+    durable: checkpointSource.durable,
     lookup,
-    settings,
+    settings: config,
     kinds,
     now: clock.now(),
-    digest: hands.digest,
-    ledger: memory?.ledger ?? readLedger(durable, { ...stored?.checkpoint, completed: settledIn(kind, cr, sight) }),
-    stored: storedLedger(cr),
-    ran: (object) => {
-      const its = kinds.find(({ declaration }) => declaration.kind === object.kind);
-      return its === undefined ? [] : Object.values(settledIn(its, object, sight));
+    digest: effectContext.digest,
+    checkpoint:
+      progress?.checkpoint ??
+      readCheckpoint(durable, { ...stored?.checkpoint, completed: trustedCompletedImages(kind, cr, signatureContext) }),
+    statusCheckpoint: readStatusCheckpoint(cr),
+    deployedImages: (object) => {
+      const objectKind = kinds.find(({ declaration }) => declaration.kind === object.kind);
+      return objectKind === undefined
+        ? []
+        : Object.values(trustedCompletedImages(objectKind, object, signatureContext));
     },
-    attempts: memory?.attempts ?? stored?.attempts ?? {},
+    attempts: progress?.attempts ?? stored?.attempts ?? {},
     // Only one that is being deleted waits for others.
-    referrer: cr.metadata.deletionTimestamp === undefined ? undefined : referrerOf(caches, kinds, kind, cr),
+    referrer: cr.metadata.deletionTimestamp === undefined ? undefined : findReferrer(caches, kinds, kind, cr),
     dependents: () => dependentsOf(caches, kinds, cr),
-    ...ending,
-    ...(place.isDoubtful ? { unproven: [unproven(kind, cr)] } : {}),
-    peer: (name, peer) => {
+    ...termination,
+    ...(checkpointSource.isUntrusted ? { unsignedCheckpointEvents: [invalidSignatureEvent(kind, cr)] } : {}),
+    getCustomResource: (name, peer) => {
       const type = kinds.find((candidate) => candidate.declaration.kind === name)?.type;
       return type === undefined ? undefined : caches.get(type, { namespace, name: peer });
     },
@@ -148,30 +162,37 @@ export async function worldFor(
  * Returns true if the checkpoint Secret was restored over one that the status already tracks. The restored checkpoint would
  * roll back the recorded release and volumes. A new resource has not tracked the Secret yet, so it needs that checkpoint.
  */
-function isSupersededByStatus(kind: Kind, cr: KubeObject, { secret }: RecordPlace): boolean {
-  if ((secret as SecretView | undefined)?.hasRestoredCheckpoint !== true) return false;
-  const { owner, digests = {} } = storedLedger(cr) ?? {};
-  return owner === cr.metadata.uid && Object.keys(digests).some((key) => key.startsWith(`${kind.plan.recordOn}/`));
+function isSupersededByStatus(kind: KindDefinition, cr: KubeObject, { secret }: CheckpointSource): boolean {
+  if ((secret as CachedSecret | undefined)?.hasRestoredCheckpoint !== true) return false;
+  const { owner, digests = {} } = readStatusCheckpoint(cr) ?? {};
+  return (
+    owner === cr.metadata.uid && Object.keys(digests).some((key) => key.startsWith(`${kind.plan.checkpointSecret}/`))
+  );
 }
 
-function podsOfDependents(caches: Caches, kinds: readonly Kind[], cr: Resource<unknown>): KubeObject[] {
+function podsOfDependents(caches: Caches, kinds: readonly KindDefinition[], cr: CustomResource<unknown>): KubeObject[] {
   const { namespace = '', name } = cr.metadata;
   return kinds.flatMap((kind) => {
-    const uses = Object.values(kind.plan.uses ?? {}).filter((use) => use.kind === cr.kind);
+    const dependencies = Object.values(kind.plan.dependencies ?? {}).filter(
+      (dependency) => dependency.kind === cr.kind,
+    );
     return caches.inNamespace(kind.type, namespace).flatMap((other) => {
-      const parsed = parse(kind, other);
-      const isDependent = typeof parsed !== 'string' && uses.some((use) => use.ref(parsed.spec) === name);
-      return isDependent ? caches.ofOwner(Builtin.Pod, namespace, other.kind, other.metadata.name) : [];
+      const parsed = parseCustomResource(kind, other);
+      const isDependent =
+        typeof parsed !== 'string' && dependencies.some((dependency) => dependency.ref(parsed.spec) === name);
+      return isDependent ? caches.listByOwner(Builtin.Pod, namespace, other.kind, other.metadata.name) : [];
     });
   });
 }
 
-function isComponent({ children }: Kind, name: string): boolean {
-  return children.some(({ id, members }) => name === id || (members !== undefined && name.startsWith(`${id}-`)));
+function isComponent({ managedResources }: KindDefinition, name: string): boolean {
+  return managedResources.some(
+    ({ id, instances }) => name === id || (instances !== undefined && name.startsWith(`${id}-`)),
+  );
 }
 
-function unproven(kind: Kind, cr: KubeObject): Note {
-  const message = `The checkpoint annotation on Secret/${childName(cr.metadata, kind.plan.recordOn ?? '')} is ignored because it has no valid signature from this operator. The annotation records completed Jobs, and the signature proves that the operator wrote it`;
+function invalidSignatureEvent(kind: KindDefinition, cr: KubeObject): EventSpec {
+  const message = `The checkpoint annotation on Secret/${managedResourceName(cr.metadata, kind.plan.checkpointSecret ?? '')} is ignored because it has no valid signature from this operator. The annotation records completed Jobs, and the signature proves that the operator wrote it`;
   return { type: 'Warning', reason: 'RecordSignatureInvalid', message };
 }
 
@@ -179,63 +200,91 @@ function unproven(kind: Kind, cr: KubeObject): Note {
  * Secrets that the resource and those that it uses have or are given, by their names: one that the cache does not show
  * yet is as secret.
  */
-export function secretNames(caches: Caches, kinds: readonly Kind[], kind: Kind, cr: Resource<unknown>): string[] {
+export function reachableSecretNames(
+  caches: Caches,
+  kinds: readonly KindDefinition[],
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+): string[] {
   const { namespace = '' } = cr.metadata;
-  const used = Object.values(kind.plan.uses ?? {}).flatMap((use) => {
-    const other = kinds.find(({ declaration }) => declaration.kind === use.kind);
-    const name = use.ref(cr.spec);
+  const dependencySecrets = Object.values(kind.plan.dependencies ?? {}).flatMap((dependency) => {
+    const other = kinds.find(({ declaration }) => declaration.kind === dependency.kind);
+    const name = dependency.ref(cr.spec);
     const found = other && name !== undefined ? caches.get(other.type, { namespace, name }) : undefined;
-    const parsed = found && other ? parse(other, found) : undefined;
-    return other === undefined || parsed === undefined || typeof parsed === 'string' ? [] : secretsOf(other, parsed);
+    const parsed = found && other ? parseCustomResource(other, found) : undefined;
+    return other === undefined || parsed === undefined || typeof parsed === 'string'
+      ? []
+      : declaredSecretNames(other, parsed);
   });
-  return [...new Set([...secretsOf(kind, cr), ...used])];
+  return [...new Set([...declaredSecretNames(kind, cr), ...dependencySecrets])];
 }
 
 /**
  * Those that it makes or names; not what merely bears its labels. `generate`: only what it makes and keeps; `require`: only
  * what a person named.
  */
-export function secretsOf(kind: Kind, cr: Resource<unknown>, verb?: 'generate' | 'require'): string[] {
-  const lookup = { labelled: () => [] } as Partial<Lookup>;
-  const scope = { name: cr.metadata.name, cr, lookup } as unknown as Scope<unknown>;
-  const secrets = kind.children.filter((child) => child.type === Builtin.Secret && child.verb === (verb ?? child.verb));
-  return membersOf(secrets, scope)
-    .map((child) => child.nameIn(scope))
+export function declaredSecretNames(
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+  verb?: 'generate' | 'require',
+): string[] {
+  const lookup = { listLabeled: () => [] } as Partial<CacheReader>;
+  const scope = { name: cr.metadata.name, cr, lookup } as unknown as RenderContext<unknown>;
+  const secrets = kind.managedResources.filter(
+    (managed) => managed.type === Builtin.Secret && managed.verb === (verb ?? managed.verb),
+  );
+  return expandInstances(secrets, scope)
+    .map((managed) => managed.name(scope))
     .filter((name) => name !== '');
 }
 
 /** Returns the custom resources whose spec refers to `cr`. */
-function dependentsOf(caches: Caches, kinds: readonly Kind[], cr: KubeObject): KubeObject[] {
+function dependentsOf(caches: Caches, kinds: readonly KindDefinition[], cr: KubeObject): KubeObject[] {
   const { namespace = '', name } = cr.metadata;
   return kinds.flatMap((kind) => {
-    const uses = Object.values(kind.plan.uses ?? {}).filter((use) => use.kind === cr.kind);
-    if (uses.length === 0) return [];
+    const dependencies = Object.values(kind.plan.dependencies ?? {}).filter(
+      (dependency) => dependency.kind === cr.kind,
+    );
+    if (dependencies.length === 0) return [];
     return caches.inNamespace(kind.type, namespace).filter((other) => {
-      const parsed = parse(kind, other);
-      return typeof parsed !== 'string' && uses.some((use) => use.ref(parsed.spec) === name);
+      const parsed = parseCustomResource(kind, other);
+      return typeof parsed !== 'string' && dependencies.some((dependency) => dependency.ref(parsed.spec) === name);
     });
   });
 }
 
 /** Returns a resource that refers to this one, or to a Secret that is deleted with it. Prefers one that is not terminating. */
-function referrerOf(caches: Caches, kinds: readonly Kind[], kind: Kind, cr: Resource<unknown>): Referrer | undefined {
-  let terminating: Referrer | undefined;
-  const isKept = (cr.spec as { deletionPolicy?: string }).deletionPolicy !== 'Delete';
-  const going = isKept ? [] : secretsOf(kind, cr, 'generate');
-  for (const user of kinds) {
-    const uses = Object.values(user.plan.uses ?? {}).filter((use) => use.kind === kind.declaration.kind);
-    if (uses.length === 0 && going.length === 0) continue;
-    for (const other of caches.inNamespace(user.type, cr.metadata.namespace ?? '')) {
-      const parsed = parse(user, other);
+function findReferrer(
+  caches: Caches,
+  kinds: readonly KindDefinition[],
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+): ReferringResource | undefined {
+  let terminating: ReferringResource | undefined;
+  const retainsData = (cr.spec as { deletionPolicy?: string }).deletionPolicy !== 'Delete';
+  const secretsToDelete = retainsData ? [] : declaredSecretNames(kind, cr, 'generate');
+  for (const dependentKind of kinds) {
+    const dependencies = Object.values(dependentKind.plan.dependencies ?? {}).filter(
+      (dependency) => dependency.kind === kind.declaration.kind,
+    );
+    if (dependencies.length === 0 && secretsToDelete.length === 0) continue;
+    for (const other of caches.inNamespace(dependentKind.type, cr.metadata.namespace ?? '')) {
+      const parsed = parseCustomResource(dependentKind, other);
       // What it has made itself goes with it.
-      const isOwn = [other.metadata.uid, controllerOf(other)?.uid].includes(cr.metadata.uid);
-      if (typeof parsed === 'string' || isOwn) continue;
-      const isNamed = uses.some((use) => use.ref(parsed.spec) === cr.metadata.name);
-      if (!isNamed && !(going.length > 0 && secretsOf(user, parsed, 'require').some((name) => going.includes(name))))
+      const isSelfOrControlled = [other.metadata.uid, getControllerRef(other)?.uid].includes(cr.metadata.uid);
+      if (typeof parsed === 'string' || isSelfOrControlled) continue;
+      const isReferenced = dependencies.some((dependency) => dependency.ref(parsed.spec) === cr.metadata.name);
+      if (
+        !isReferenced &&
+        !(
+          secretsToDelete.length > 0 &&
+          declaredSecretNames(dependentKind, parsed, 'require').some((name) => secretsToDelete.includes(name))
+        )
+      )
         continue;
-      const parent = parentRefOf(kinds, other);
+      const parent = findParentRef(kinds, other);
       const isTerminating = [other, parent && caches.get(parent.type, parent.ref)].some(
-        (one) => one?.metadata.deletionTimestamp !== undefined,
+        (object) => object?.metadata.deletionTimestamp !== undefined,
       );
       const referrer = { kind: other.kind, name: other.metadata.name, isTerminating };
       if (!isTerminating) return referrer;
@@ -246,20 +295,20 @@ function referrerOf(caches: Caches, kinds: readonly Kind[], kind: Kind, cr: Reso
 }
 
 /** Returns the type and name of the custom resource that controls `cr`, if there is one. */
-export function parentRefOf(kinds: readonly Kind[], cr: KubeObject) {
-  const owner = controllerOf(cr);
+export function findParentRef(kinds: readonly KindDefinition[], cr: KubeObject) {
+  const owner = getControllerRef(cr);
   const type = kinds.find(({ declaration }) => declaration.kind === owner?.kind)?.type;
   return owner && type && { type, uid: owner.uid, ref: { namespace: cr.metadata.namespace ?? '', name: owner.name } };
 }
 
-function tooLarge({ unreadBytes }: Partial<UnreadView>): string | undefined {
+function specSizeError({ unreadBytes }: Partial<OversizedObject>): string | undefined {
   if (unreadBytes === undefined) return undefined;
-  const [is, most] = [unreadBytes, mostSpecBytes].map((bytes) => Math.ceil(bytes / 1024));
-  return `The spec is too large (${is} KiB, but the limit is ${most} KiB). Remove options from extraConfig`;
+  const [sizeKiB, limitKiB] = [unreadBytes, maxSpecBytes].map((bytes) => Math.ceil(bytes / 1024));
+  return `The spec is too large (${sizeKiB} KiB, but the limit is ${limitKiB} KiB). Remove options from extraConfig`;
 }
 
 /** The resource with its spec checked and defaulted, or what is wrong with it. */
-export function parse(kind: Kind, cr: KubeObject): Resource<unknown> | string {
-  const spec = tooLarge(cr) ?? parsedSpec(kind, cr['spec'] ?? {});
-  return typeof spec === 'string' ? spec : ({ ...cr, spec } as Resource<unknown>);
+export function parseCustomResource(kind: KindDefinition, cr: KubeObject): CustomResource<unknown> | string {
+  const spec = specSizeError(cr) ?? parseSpec(kind, cr['spec'] ?? {});
+  return typeof spec === 'string' ? spec : ({ ...cr, spec } as CustomResource<unknown>);
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../kube/object.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
-import { Calls } from './calls.ts';
+import { EnqueueFilter } from './calls.ts';
 import { WorkQueue } from './queue.ts';
 
 const secret = (resourceVersion: string, uid = 'a'): KubeObject => ({
@@ -10,44 +10,53 @@ const secret = (resourceVersion: string, uid = 'a'): KubeObject => ({
   metadata: { name: 'password', uid, resourceVersion },
 });
 
-type Work = (tell: (about: KubeObject | undefined, key?: string) => void, answer: (object: KubeObject) => void) => void;
+type Reconcile = (
+  emitEvent: (changed: KubeObject | undefined, key?: string) => void,
+  recordWrite: (object: KubeObject) => void,
+) => void;
 
 /** How many keys wait when that work on the key `own` has ended. */
-async function waitingAfter(work: Work): Promise<number> {
+async function queueLengthAfter(reconcile: Reconcile): Promise<number> {
   const queue = new WorkQueue({ clock: new VirtualClock() });
-  const calls = new Calls(queue);
-  const tell = (about: KubeObject | undefined, key = 'own') =>
-    calls.add(key, about, { priority: 'normal', afterMs: 0 });
-  await calls.during('own', async (answer) => work(tell, answer)).catch(() => {});
+  const filter = new EnqueueFilter(queue);
+  const emitEvent = (changed: KubeObject | undefined, key = 'own') =>
+    filter.add(key, changed, { priority: 'normal', afterMs: 0 });
+  await filter.runReconcile('own', async (recordWrite) => reconcile(emitEvent, recordWrite)).catch(() => {});
   return queue.length;
 }
 
 describe('What is told while a resource is worked on', () => {
-  it.each<[string, Work]>([
-    ['the watch is before the answer', (tell, answer) => (tell(secret('2')), answer(secret('2')))],
-    ['the answer is before the watch', (tell, answer) => (answer(secret('2')), tell(secret('2')))],
-  ])('is an echo: %s', async (_, work) => {
-    expect(await waitingAfter(work)).toBe(0);
+  it.each<[string, Reconcile]>([
+    ['the watch is before the answer', (emitEvent, recordWrite) => (emitEvent(secret('2')), recordWrite(secret('2')))],
+    ['the answer is before the watch', (emitEvent, recordWrite) => (recordWrite(secret('2')), emitEvent(secret('2')))],
+  ])('is an echo: %s', async (_, reconcile) => {
+    expect(await queueLengthAfter(reconcile)).toBe(0);
   });
 
-  it.each<[string, Work]>([
-    ['somebody wrote before', (tell, answer) => (tell(secret('1')), tell(secret('2')), answer(secret('2')))],
-    ['somebody wrote afterwards', (tell, answer) => (answer(secret('2')), tell(secret('3')))],
-    ['another object has that version', (tell, answer) => (answer(secret('2')), tell(secret('2', 'b')))],
+  it.each<[string, Reconcile]>([
+    [
+      'somebody wrote before',
+      (emitEvent, recordWrite) => (emitEvent(secret('1')), emitEvent(secret('2')), recordWrite(secret('2'))),
+    ],
+    ['somebody wrote afterwards', (emitEvent, recordWrite) => (recordWrite(secret('2')), emitEvent(secret('3')))],
+    [
+      'another object has that version',
+      (emitEvent, recordWrite) => (recordWrite(secret('2')), emitEvent(secret('2', 'b'))),
+    ],
     [
       'more than is held',
-      (tell, answer) => (answer(secret('2')), Array.from({ length: 201 }, () => tell(secret('2')))),
+      (emitEvent, recordWrite) => (recordWrite(secret('2')), Array.from({ length: 201 }, () => emitEvent(secret('2')))),
     ],
-    ['it is gone', (tell, answer) => (answer(secret('2')), tell(undefined))],
-    ['to another resource', (tell, answer) => (answer(secret('2')), tell(secret('2'), 'other'))],
+    ['it is gone', (emitEvent, recordWrite) => (recordWrite(secret('2')), emitEvent(undefined))],
+    ['to another resource', (emitEvent, recordWrite) => (recordWrite(secret('2')), emitEvent(secret('2'), 'other'))],
     [
       'the answer got lost',
-      (tell) => {
-        tell(secret('2'));
+      (emitEvent) => {
+        emitEvent(secret('2'));
         throw new Error('no answer in time');
       },
     ],
-  ])('is news: %s', async (_, work) => {
-    expect(await waitingAfter(work)).toBe(1);
+  ])('is news: %s', async (_, reconcile) => {
+    expect(await queueLengthAfter(reconcile)).toBe(1);
   });
 });

@@ -14,9 +14,9 @@ export class DelayHeap<V> {
 
   /** For a key that is there already: the earlier time of both, and the new value. */
   put(key: string, due: number, value: V): void {
-    const known = this.#current.get(key);
-    if (known !== undefined && known.due <= due) {
-      known.value = value;
+    const existing = this.#current.get(key);
+    if (existing !== undefined && existing.due <= due) {
+      existing.value = value;
       return;
     }
     const item = { key, due, order: this.#order++, value };
@@ -93,8 +93,8 @@ export class DelayHeap<V> {
   }
 
   #swap(a: number, b: number): void {
-    const held = this.#heap[a]!;
+    const swapped = this.#heap[a]!;
     this.#heap[a] = this.#heap[b]!;
-    this.#heap[b] = held;
+    this.#heap[b] = swapped;
   }
 }

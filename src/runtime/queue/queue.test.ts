@@ -63,14 +63,14 @@ describe('WorkQueue', () => {
   });
 
   it('tells its hooks of adds, waits, work and retries', async () => {
-    const told: string[] = [];
+    const hookCalls: string[] = [];
     queue = new WorkQueue({
       clock,
       hooks: {
-        added: () => told.push('added'),
-        started: (ms) => told.push(`waited ${ms}`),
-        done: (ms) => told.push(`worked ${ms}`),
-        retried: () => told.push('retried'),
+        added: () => hookCalls.push('added'),
+        started: (ms) => hookCalls.push(`waited ${ms}`),
+        done: (ms) => hookCalls.push(`worked ${ms}`),
+        retried: () => hookCalls.push('retried'),
       },
     });
     queue.add('a');
@@ -80,7 +80,7 @@ describe('WorkQueue', () => {
     await clock.advance(200);
     queue.addRateLimited('a');
     queue.done('a');
-    expect(told).toEqual(['added', 'waited 30', 'retried', 'worked 200']);
+    expect(hookCalls).toEqual(['added', 'waited 30', 'retried', 'worked 200']);
   });
 });
 
@@ -127,7 +127,7 @@ describe('WorkQueue, delays', () => {
   });
 
   it('doubles the back-off of a key up to the cap, apart from others, until it is forgotten', () => {
-    const small = new WorkQueue({ clock, firstBackOffMs: 5, longestBackOffMs: 60 });
+    const small = new WorkQueue({ clock, baseBackOffMs: 5, maxBackOffMs: 60 });
     expect(Array.from({ length: 6 }, () => small.addRateLimited('a'))).toEqual([5, 10, 20, 40, 60, 60]);
     expect(small.addRateLimited('b')).toBe(5);
     expect(small.failures('a')).toBe(6);
@@ -136,22 +136,22 @@ describe('WorkQueue, delays', () => {
   });
 
   it('waits no longer for what was tried before its time, however often: only what was waited for in vain counts', async () => {
-    const failing = async (): Promise<number> => {
+    const failOnce = async (): Promise<number> => {
       await queue.get();
       const ms = queue.addRateLimited('a');
       queue.done('a');
       return ms;
     };
     queue.add('a');
-    expect(await failing()).toBe(5);
+    expect(await failOnce()).toBe(5);
     for (let event = 0; event < 30; event++) {
       queue.add('a');
-      expect(await failing()).toBe(5);
+      expect(await failOnce()).toBe(5);
     }
     await clock.advance(5);
-    expect(await failing()).toBe(10);
+    expect(await failOnce()).toBe(10);
     await clock.advance(10);
-    expect(await failing()).toBe(20);
+    expect(await failOnce()).toBe(20);
   });
 
   it('backs off for no longer than 300 s, however often a key failed', () => {
@@ -212,9 +212,9 @@ describe('WorkQueue, with a bound for each group', () => {
   });
 
   it.each([
-    { beside: 'one that has something to do now and then', isBeside: true, busy: 1 },
-    { beside: 'nobody', isBeside: false, busy: 8 },
-  ])('leaves a group that never ends $busy of 16 workers beside $beside', async ({ isBeside, busy }) => {
+    { beside: 'one that has something to do now and then', hasNeighbor: true, busy: 1 },
+    { beside: 'nobody', hasNeighbor: false, busy: 8 },
+  ])('leaves a group that never ends $busy of 16 workers beside $beside', async ({ hasNeighbor, busy }) => {
     queue = new WorkQueue({ clock, groupOf, workers: 16 });
     const work = async (): Promise<void> => {
       for (let key = await queue.get(); key !== undefined; key = await queue.get()) {
@@ -224,14 +224,14 @@ describe('WorkQueue, with a bound for each group', () => {
     };
     for (let i = 0; i < 16; i++) void work();
     for (let i = 0; i < 1_000; i++) queue.add(`a${i}`);
-    const busyWithIt = (): number => [...queue.processing.keys()].filter((key) => groupOf(key) === 'a').length;
+    const workersOfGroupA = (): number => [...queue.processing.keys()].filter((key) => groupOf(key) === 'a').length;
     await clock.advance(1);
-    expect(busyWithIt()).toBe(8);
+    expect(workersOfGroupA()).toBe(8);
     for (let times = 0; times < 4; times++) {
-      if (isBeside) queue.add('b');
+      if (hasNeighbor) queue.add('b');
       await clock.advance(5_000);
     }
-    expect(busyWithIt()).toBe(busy);
+    expect(workersOfGroupA()).toBe(busy);
   });
 
   it('begins a key of a group at which nobody works at once, whatever others have begun and never end', async () => {
@@ -252,9 +252,9 @@ describe('WorkQueue, with a bound for each group', () => {
           for (const one of groups())
             expect(busy().filter((key) => groupOf(key) === one).length).toBeLessThanOrEqual(workers / 2);
           const keys = busy();
-          const [ended] = [keys[(chosen.next().value ?? 0) % keys.length]!];
+          const [finishedKey] = [keys[(chosen.next().value ?? 0) % keys.length]!];
           if (index % 3 === 0) {
-            queue.done(ended);
+            queue.done(finishedKey);
             void queue.get();
           }
         }
@@ -307,7 +307,7 @@ describe('WorkQueue, as a model', () => {
         clock = new VirtualClock();
         queue = new WorkQueue({ clock });
         /** What each key is owed: a start of work at or after `from`. */
-        const owed = new Map<string, number>();
+        const pending = new Map<string, number>();
         const delayed = new Map<string, number>();
         const working = new Set<string>();
         let workMs = 0;
@@ -315,7 +315,7 @@ describe('WorkQueue, as a model', () => {
           for (let next = await queue.get(); next !== undefined; next = await queue.get()) {
             expect(working.has(next)).toBe(false);
             working.add(next);
-            owed.delete(next);
+            pending.delete(next);
             delayed.delete(next);
             await new Promise<void>((resolve) => clock.after(workMs, resolve));
             working.delete(next);
@@ -327,28 +327,28 @@ describe('WorkQueue, as a model', () => {
           const due = clock.monotonic() + ms;
           delayed.set(name, Math.min(due, delayed.get(name) ?? due));
         };
-        for (const now of steps) {
-          if (now.do === 'add') {
-            owed.set(now.key, clock.monotonic());
-            queue.add(now.key, now.priority);
-          } else if (now.do === 'addAfter') {
-            delay(now.key, now.ms);
-            queue.addAfter(now.key, now.ms, now.priority);
-          } else if (now.do === 'fail') {
-            delay(now.key, queue.addRateLimited(now.key));
-            queue.forget(now.key);
-          } else if (now.do === 'work') {
-            workMs = now.ms;
+        for (const operation of steps) {
+          if (operation.do === 'add') {
+            pending.set(operation.key, clock.monotonic());
+            queue.add(operation.key, operation.priority);
+          } else if (operation.do === 'addAfter') {
+            delay(operation.key, operation.ms);
+            queue.addAfter(operation.key, operation.ms, operation.priority);
+          } else if (operation.do === 'fail') {
+            delay(operation.key, queue.addRateLimited(operation.key));
+            queue.forget(operation.key);
+          } else if (operation.do === 'work') {
+            workMs = operation.ms;
           } else {
-            await clock.advance(now.ms);
+            await clock.advance(operation.ms);
           }
           // With a worker free for each key, work begins at once; so an overdue key can only be one being worked on.
-          if (workers > 2 && now.do === 'wait') {
+          if (workers > 2 && operation.do === 'wait') {
             for (const due of delayed.values()) expect(due > clock.monotonic() || working.size > 0).toBe(true);
           }
         }
         await clock.advance(1_000);
-        expect([...owed.keys()]).toEqual([]);
+        expect([...pending.keys()]).toEqual([]);
         expect([...delayed.keys()]).toEqual([]);
         expect(queue.length).toBe(0);
         await Promise.all([queue.shutdown(), ...running]);

@@ -1,9 +1,9 @@
 import type { Clock } from '../../kube/ports.ts';
 import { DelayHeap } from './delay-heap.ts';
-import { Shares } from './shares.ts';
+import { FairQueuing } from './shares.ts';
 
 /** `low` is for the initial list: it must not keep what changes now waiting. */
-export type Priority = 'normal' | 'low';
+export type QueuePriority = 'normal' | 'low';
 
 /**
  * The keys that need work, with client-go's promises, but that a key that is handed out waits for no later time any more:
@@ -21,38 +21,41 @@ export type Priority = 'normal' | 'low';
  */
 export class WorkQueue {
   readonly #clock: Clock;
-  readonly #firstBackOffMs: number;
-  readonly #longestBackOffMs: number;
-  readonly #hooks: QueueHooks;
+  readonly #baseBackOffMs: number;
+  readonly #maxBackOffMs: number;
+  readonly #hooks: WorkQueueHooks;
   readonly #waiting = new Map<string, Entry>();
-  readonly #lanes: Record<Priority, Lane> = { normal: new Lane(), low: new Lane() };
+  readonly #lanes: Record<QueuePriority, RoundRobinQueue> = {
+    normal: new RoundRobinQueue(),
+    low: new RoundRobinQueue(),
+  };
   readonly #groupOf: (key: string) => string;
   readonly #workers: number;
-  readonly #shares: Shares;
+  readonly #fairQueuing: FairQueuing;
   /** How many keys of each group are being worked on. */
-  readonly #busy = new Map<string, number>();
+  readonly #activeByGroup = new Map<string, number>();
   /** When work on a key began. */
   readonly #processing = new Map<string, number>();
   /** Keys added while they were being processed. */
-  readonly #dirty = new Map<string, Priority>();
-  readonly #delayed = new DelayHeap<Priority>();
+  readonly #dirty = new Map<string, QueuePriority>();
+  readonly #delayed = new DelayHeap<QueuePriority>();
   readonly #failures = new Map<string, number>();
   /** Keys that were handed out before their back-off was over. */
-  readonly #early = new Set<string>();
+  readonly #dequeuedEarly = new Set<string>();
   readonly #getters: ((key: string | undefined) => void)[] = [];
   readonly #drained = Promise.withResolvers<void>();
   #normalInARow = 0;
   #timer: { due: number; cancel: () => void } | undefined;
   #isShutDown = false;
 
-  constructor(options: QueueOptions) {
+  constructor(options: WorkQueueOptions) {
     this.#clock = options.clock;
-    this.#firstBackOffMs = options.firstBackOffMs ?? 5;
-    this.#longestBackOffMs = options.longestBackOffMs ?? 300_000;
+    this.#baseBackOffMs = options.baseBackOffMs ?? 5;
+    this.#maxBackOffMs = options.maxBackOffMs ?? 300_000;
     this.#hooks = options.hooks ?? {};
     this.#groupOf = options.groupOf ?? (() => '');
     this.#workers = options.workers ?? Number.POSITIVE_INFINITY;
-    this.#shares = new Shares(options.clock);
+    this.#fairQueuing = new FairQueuing(options.clock);
   }
 
   /** Keys waiting now: neither delayed nor being processed. */
@@ -70,7 +73,7 @@ export class WorkQueue {
     if (this.#isShutDown) return Promise.resolve(undefined);
     return new Promise((resolve) => {
       this.#getters.push(resolve);
-      this.#serve();
+      this.#dispatch();
     });
   }
 
@@ -79,18 +82,18 @@ export class WorkQueue {
     const startedAt = this.#processing.get(key);
     if (startedAt === undefined) return;
     this.#processing.delete(key);
-    this.#count(key, -1);
+    this.#adjustActiveCount(key, -1);
     const workedMs = this.#clock.monotonic() - startedAt;
-    this.#shares.ended(this.#groupOf(key), workedMs);
+    this.#fairQueuing.recordFinish(this.#groupOf(key), workedMs);
     this.#hooks.done?.(workedMs);
     const priority = this.#dirty.get(key);
     this.#dirty.delete(key);
     if (priority !== undefined) this.#enqueue(key, priority);
-    this.#serve();
-    this.#noteIfDrained();
+    this.#dispatch();
+    this.#resolveIfDrained();
   }
 
-  add(key: string, priority: Priority = 'normal'): void {
+  add(key: string, priority: QueuePriority = 'normal'): void {
     if (this.#isShutDown) return;
     const isProcessing = this.#processing.has(key);
     const before = isProcessing ? this.#dirty.get(key) : this.#waiting.get(key)?.priority;
@@ -100,12 +103,12 @@ export class WorkQueue {
     else this.#enqueue(key, priority);
   }
 
-  addAfter(key: string, ms: number, priority: Priority = 'normal'): void {
+  addAfter(key: string, ms: number, priority: QueuePriority = 'normal'): void {
     if (this.#isShutDown) return;
     if (ms <= 0) return this.add(key, priority);
     const merged = this.#delayed.get(key) === 'normal' ? 'normal' : priority;
     this.#delayed.put(key, this.#clock.monotonic() + ms, merged);
-    this.#arm();
+    this.#scheduleTimer();
   }
 
   /**
@@ -113,11 +116,11 @@ export class WorkQueue {
    * sooner, because something has happened, does not wait longer for it: when a server that failed is well again, nobody
    * should wait for minutes because much has happened meanwhile. Returns the back-off in milliseconds.
    */
-  addRateLimited(key: string, priority: Priority = 'normal'): number {
-    const known = this.#failures.get(key) ?? 0;
-    const failures = this.#early.has(key) ? Math.max(known - 1, 0) : known;
+  addRateLimited(key: string, priority: QueuePriority = 'normal'): number {
+    const previousFailures = this.#failures.get(key) ?? 0;
+    const failures = this.#dequeuedEarly.has(key) ? Math.max(previousFailures - 1, 0) : previousFailures;
     this.#failures.set(key, failures + 1);
-    const ms = Math.min(this.#firstBackOffMs * 2 ** failures, this.#longestBackOffMs);
+    const ms = Math.min(this.#baseBackOffMs * 2 ** failures, this.#maxBackOffMs);
     this.#hooks.retried?.();
     this.addAfter(key, ms, priority);
     return ms;
@@ -126,7 +129,7 @@ export class WorkQueue {
   /** The next back-off of `key` is the shortest again. Call it when work on a key went well or the key is gone. */
   forget(key: string): void {
     this.#failures.delete(key);
-    this.#early.delete(key);
+    this.#dequeuedEarly.delete(key);
   }
 
   /** How often `key` failed since it was last forgotten, but for what was tried before its time. */
@@ -141,55 +144,58 @@ export class WorkQueue {
     this.#waiting.clear();
     this.#dirty.clear();
     for (const resolve of this.#getters.splice(0)) resolve(undefined);
-    this.#noteIfDrained();
+    this.#resolveIfDrained();
     return this.#drained.promise;
   }
 
-  #enqueue(key: string, priority: Priority): void {
+  #enqueue(key: string, priority: QueuePriority): void {
     const entry = { key, priority, since: this.#waiting.get(key)?.since ?? this.#clock.monotonic() };
     // An entry of the same key in the low lane is stale from now on: see `#isCurrent`.
     this.#waiting.set(key, entry);
     this.#lanes[priority].push(this.#groupOf(key), entry);
-    this.#serve();
+    this.#dispatch();
   }
 
   /** Who waits for a key gets one that may begin. */
-  #serve(): void {
+  #dispatch(): void {
     while (this.#getters.length > 0) {
       const entry = this.#next();
       if (entry === undefined) return;
-      this.#getters.shift()?.(this.#handOut(entry));
+      this.#getters.shift()?.(this.#startProcessing(entry));
     }
   }
 
-  #count(key: string, change: 1 | -1): void {
+  #adjustActiveCount(key: string, change: 1 | -1): void {
     const group = this.#groupOf(key);
-    const count = (this.#busy.get(group) ?? 0) + change;
-    if (count === 0) this.#busy.delete(group);
-    else this.#busy.set(group, count);
+    const count = (this.#activeByGroup.get(group) ?? 0) + change;
+    if (count === 0) this.#activeByGroup.delete(group);
+    else this.#activeByGroup.set(group, count);
   }
 
-  readonly #mayBegin = (group: string): boolean => {
-    const busy = this.#busy.get(group) ?? 0;
-    return busy < this.#workers - this.#processing.size && this.#shares.mayHaveMore(group, busy);
+  readonly #canStart = (group: string): boolean => {
+    const activeWorkers = this.#activeByGroup.get(group) ?? 0;
+    return (
+      activeWorkers < this.#workers - this.#processing.size &&
+      this.#fairQueuing.canUseAnotherWorker(group, activeWorkers)
+    );
   };
 
-  #handOut(entry: Entry): string {
+  #startProcessing(entry: Entry): string {
     const now = this.#clock.monotonic();
     this.#waiting.delete(entry.key);
-    if (this.#delayed.delete(entry.key)) this.#early.add(entry.key);
-    else this.#early.delete(entry.key);
+    if (this.#delayed.delete(entry.key)) this.#dequeuedEarly.add(entry.key);
+    else this.#dequeuedEarly.delete(entry.key);
     this.#processing.set(entry.key, now);
-    this.#count(entry.key, 1);
-    this.#shares.began(this.#groupOf(entry.key));
+    this.#adjustActiveCount(entry.key, 1);
+    this.#fairQueuing.recordStart(this.#groupOf(entry.key));
     this.#hooks.started?.(now - entry.since);
     return entry.key;
   }
 
   #next(): Entry | undefined {
-    const isLowsTurn = this.#normalInARow >= NORMALS_PER_LOW;
-    const [first, second] = isLowsTurn ? (['low', 'normal'] as const) : (['normal', 'low'] as const);
-    const take = (priority: Priority) => this.#lanes[priority].take(this.#isCurrent, this.#mayBegin);
+    const shouldPreferLow = this.#normalInARow >= NORMALS_PER_LOW;
+    const [first, second] = shouldPreferLow ? (['low', 'normal'] as const) : (['normal', 'low'] as const);
+    const take = (priority: QueuePriority) => this.#lanes[priority].take(this.#isCurrent, this.#canStart);
     const entry = take(first) ?? take(second);
     if (entry !== undefined) this.#normalInARow = entry.priority === 'normal' ? this.#normalInARow + 1 : 0;
     return entry;
@@ -198,28 +204,28 @@ export class WorkQueue {
   readonly #isCurrent = (entry: Entry): boolean => this.#waiting.get(entry.key) === entry;
 
   /** One timer, for the earliest delayed key. */
-  #arm(): void {
+  #scheduleTimer(): void {
     const due = this.#delayed.nextDue();
     if (due === undefined || (this.#timer !== undefined && this.#timer.due <= due)) return;
     this.#timer?.cancel();
     const cancel = this.#clock.after(due - this.#clock.monotonic(), () => {
       this.#timer = undefined;
       for (const [key, priority] of this.#delayed.takeDue(this.#clock.monotonic())) this.add(key, priority);
-      this.#arm();
+      this.#scheduleTimer();
     });
     this.#timer = { due, cancel };
   }
 
-  #noteIfDrained(): void {
+  #resolveIfDrained(): void {
     if (this.#isShutDown && this.#processing.size === 0) this.#drained.resolve();
   }
 }
 
-export interface QueueOptions {
+export interface WorkQueueOptions {
   readonly clock: Clock;
-  readonly firstBackOffMs?: number;
-  readonly longestBackOffMs?: number;
-  readonly hooks?: QueueHooks;
+  readonly baseBackOffMs?: number;
+  readonly maxBackOffMs?: number;
+  readonly hooks?: WorkQueueHooks;
   /** Whose a key is, such as a namespace; by default all are of one group. */
   readonly groupOf?: (key: string) => string;
   /** How many ask for keys, where no group is to have all of them. */
@@ -227,7 +233,7 @@ export interface QueueOptions {
 }
 
 /** What happened, for metrics. */
-export interface QueueHooks {
+export interface WorkQueueHooks {
   /** A key that was not waiting yet was added. */
   added?(): void;
   started?(waitedMs: number): void;
@@ -239,29 +245,29 @@ const NORMALS_PER_LOW = 4;
 
 interface Entry {
   readonly key: string;
-  readonly priority: Priority;
+  readonly priority: QueuePriority;
   readonly since: number;
 }
 
 /** The groups in turn, and of each the first. */
-class Lane {
+class RoundRobinQueue {
   /** Who is next is the first here. */
-  readonly #groups = new Map<string, Line>();
+  readonly #groups = new Map<string, FifoQueue>();
 
   push(group: string, entry: Entry): void {
-    const line = this.#groups.get(group) ?? new Line();
-    this.#groups.set(group, line);
-    line.push(entry);
+    const fifo = this.#groups.get(group) ?? new FifoQueue();
+    this.#groups.set(group, fifo);
+    fifo.push(entry);
   }
 
   /** The first entry for which `isCurrent`, of a group that `mayBegin`; those before it are dropped. */
-  take(isCurrent: (entry: Entry) => boolean, mayBegin: (group: string) => boolean): Entry | undefined {
-    for (const [group, line] of this.#groups) {
-      if (!mayBegin(group)) continue;
-      const entry = line.take(isCurrent);
+  take(isCurrent: (entry: Entry) => boolean, canStart: (group: string) => boolean): Entry | undefined {
+    for (const [group, fifo] of this.#groups) {
+      if (!canStart(group)) continue;
+      const entry = fifo.take(isCurrent);
       this.#groups.delete(group);
       if (entry === undefined) continue;
-      this.#groups.set(group, line);
+      this.#groups.set(group, fifo);
       return entry;
     }
     return undefined;
@@ -269,7 +275,7 @@ class Lane {
 }
 
 /** First in, first out, in constant time; an array's own `shift` moves all that is behind. */
-class Line {
+class FifoQueue {
   #entries: Entry[] = [];
   #head = 0;
 

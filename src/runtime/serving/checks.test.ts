@@ -3,7 +3,13 @@ import { mentions } from '../../../test/support/messages.ts';
 import { Builtin } from '../../kube/object.ts';
 import type { Clock } from '../../kube/ports.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
-import { cachesAreSynced, eventLoopTurns, leaseIsSane, watchesAreAlive, watchEventLoop } from './checks.ts';
+import {
+  cacheSyncCheck,
+  eventLoopLagCheck,
+  leaseRenewalCheck,
+  watchActivityCheck,
+  startEventLoopMonitor,
+} from './checks.ts';
 
 const watch = (type: (typeof Builtin)['Pod' | 'Deployment'], isSynced: boolean, silence: number, isServed = true) => ({
   type,
@@ -19,18 +25,18 @@ describe('the checks', () => {
     { silence: Infinity, synced: false, problem: undefined },
   ])('check a watch that is silent for $silence ms (synced: $synced)', ({ silence, synced, problem }) => {
     const reflectors = [watch(Builtin.Pod, true, 5), watch(Builtin.Deployment, synced, silence)];
-    expect(watchesAreAlive(() => reflectors)()).toEqual(problem && expect.stringMatching(problem));
+    expect(watchActivityCheck(() => reflectors)()).toEqual(problem && expect.stringMatching(problem));
   });
 
   it('name the caches that are not synced', () => {
     const reflectors = [watch(Builtin.Pod, true, 5), watch(Builtin.Deployment, false, 5)];
-    expect(cachesAreSynced(() => reflectors)()).toMatch(/^(?!.*(pods|kubectl)).*deployments\.apps/);
-    expect(cachesAreSynced(() => reflectors.slice(0, 1))()).toBeUndefined();
+    expect(cacheSyncCheck(() => reflectors)()).toMatch(/^(?!.*(pods|kubectl)).*deployments\.apps/);
+    expect(cacheSyncCheck(() => reflectors.slice(0, 1))()).toBeUndefined();
   });
 
   it('name the types that the cluster does not know, and the command that brings them, synced before or not', () => {
     const reflectors = [watch(Builtin.Pod, false, 5), watch(Builtin.Deployment, true, 5, false)];
-    expect(cachesAreSynced(() => reflectors)()).toMatch(
+    expect(cacheSyncCheck(() => reflectors)()).toMatch(
       mentions('deployments.apps', 'kubectl apply --server-side -k crds/'),
     );
   });
@@ -40,33 +46,33 @@ describe('the checks', () => {
     { since: 20_000, problem: undefined },
     { since: 31_000, problem: mentions(31) },
   ])('check a lease that was renewed $since ms ago', ({ since, problem }) => {
-    expect(leaseIsSane({ sinceRenewalMs: () => since })()).toEqual(problem && expect.stringMatching(problem));
+    expect(leaseRenewalCheck({ sinceRenewalMs: () => since })()).toEqual(problem && expect.stringMatching(problem));
   });
 
   it('notice that the event loop stood still, and forget it after a while', async () => {
-    const world = new VirtualClock();
+    const virtualClock = new VirtualClock();
     let stalledMs = 0;
     // A stalled loop runs its timers late.
     const clock: Clock = {
       now: () => 0,
-      monotonic: () => world.monotonic(),
-      after: (ms, run) => world.after(ms + stalledMs, run),
+      monotonic: () => virtualClock.monotonic(),
+      after: (ms, run) => virtualClock.after(ms + stalledMs, run),
     };
-    const loop = watchEventLoop(clock);
-    const check = eventLoopTurns(loop);
-    await world.advance(1_000);
+    const loop = startEventLoopMonitor(clock);
+    const check = eventLoopLagCheck(loop);
+    await virtualClock.advance(1_000);
     stalledMs = 6_000;
-    await world.advance(1_000);
+    await virtualClock.advance(1_000);
     stalledMs = 0;
-    await world.advance(7_000);
+    await virtualClock.advance(7_000);
     expect(loop.lagMs()).toBe(6_000);
     expect(check()).toMatch(mentions(6000));
-    await world.advance(10_000);
+    await virtualClock.advance(10_000);
     expect(check()).toBeUndefined();
 
     loop.stop();
     stalledMs = 60_000;
-    await world.advance(100_000);
+    await virtualClock.advance(100_000);
     expect(loop.lagMs()).toBe(0);
   });
 });

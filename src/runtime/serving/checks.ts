@@ -1,26 +1,26 @@
-import { resourceName, type ResourceType } from '../../kube/object.ts';
+import { qualifiedResourceName, type ResourceType } from '../../kube/object.ts';
 import type { Clock } from '../../kube/ports.ts';
-import { applyDefinitions } from '../definitions.ts';
+import { installCrdsCommand } from '../definitions.ts';
 
 /** Says what is wrong, in words for a person, or nothing when all is well. Must be quick. */
-export type Check = () => string | undefined;
+export type HealthCheck = () => string | undefined;
 
 /** Alive: the server was heard of by each reflector within the limit. A watch that begins anew is well within it. */
-export function watchesAreAlive(reflectors: () => readonly WatchState[], limitMs = 300_000): Check {
+export function watchActivityCheck(reflectors: () => readonly WatchState[], limitMs = 300_000): HealthCheck {
   return () => {
     // What was never heard of is not ready; a restart would not help it.
-    const stale = reflectors().filter((each) => each.isSynced && each.lastActivityMs() > limitMs);
-    return stale.length === 0 ? undefined : `no watch activity for ${limitMs / 1_000} s: ${names(stale)}`;
+    const stale = reflectors().filter((reflector) => reflector.isSynced && reflector.lastActivityMs() > limitMs);
+    return stale.length === 0 ? undefined : `no watch activity for ${limitMs / 1_000} s: ${resourceNames(stale)}`;
   };
 }
 
 /** Ready: each reflector has got its first list, of a type that the server still knows. */
-export function cachesAreSynced(reflectors: () => readonly WatchState[]): Check {
+export function cacheSyncCheck(reflectors: () => readonly WatchState[]): HealthCheck {
   return () => {
-    const unknown = reflectors().filter(({ isServed, type }) => !isServed && type.isOptional !== true);
-    if (unknown.length > 0) return `CRDs are not installed: ${names(unknown)}. Run ${applyDefinitions}`;
-    const missing = reflectors().filter((each) => !each.isSynced);
-    return missing.length === 0 ? undefined : `caches are not synced yet: ${names(missing)}`;
+    const unserved = reflectors().filter(({ isServed, type }) => !isServed && type.isOptional !== true);
+    if (unserved.length > 0) return `CRDs are not installed: ${resourceNames(unserved)}. Run ${installCrdsCommand}`;
+    const unsynced = reflectors().filter((reflector) => !reflector.isSynced);
+    return unsynced.length === 0 ? undefined : `caches are not synced yet: ${resourceNames(unsynced)}`;
   };
 }
 
@@ -28,7 +28,7 @@ export function cachesAreSynced(reflectors: () => readonly WatchState[]): Check 
  * Alive: who has the lead can use it. A process that thinks it leads but has not renewed for longer than a lease lasts
  * should have stopped by itself.
  */
-export function leaseIsSane(elector: { sinceRenewalMs(): number | undefined }, limitMs = 20_000): Check {
+export function leaseRenewalCheck(elector: { sinceRenewalMs(): number | undefined }, limitMs = 20_000): HealthCheck {
   return () => {
     const since = elector.sinceRenewalMs();
     if (since === undefined || since <= limitMs) return undefined;
@@ -40,12 +40,16 @@ export function leaseIsSane(elector: { sinceRenewalMs(): number | undefined }, l
  * Alive: what is known of the cluster is of the time it is at. It is not while etcd was put back to an earlier state and
  * not everything is listed anew: that takes a second or two, or a person.
  */
-export function nothingIsUndone({ rewind }: { readonly rewind: { readonly problem: string | undefined } }): Check {
-  return () => rewind.problem;
+export function etcdRestoreCheck({
+  restoreDetector,
+}: {
+  readonly restoreDetector: { readonly problem: string | undefined };
+}): HealthCheck {
+  return () => restoreDetector.problem;
 }
 
 /** Alive: the event loop did not stand still for longer than the limit. */
-export function eventLoopTurns(loop: EventLoopMonitor, limitMs = 5_000): Check {
+export function eventLoopLagCheck(loop: EventLoopMonitor, limitMs = 5_000): HealthCheck {
   return () => (loop.lagMs() <= limitMs ? undefined : `the event loop was blocked for ${Math.round(loop.lagMs())} ms`);
 }
 
@@ -63,22 +67,22 @@ export interface EventLoopMonitor {
 }
 
 /** Looks every second how late its timer comes. */
-export function watchEventLoop(clock: Clock): EventLoopMonitor {
-  const everyMs = 1_000;
+export function startEventLoopMonitor(clock: Clock): EventLoopMonitor {
+  const intervalMs = 1_000;
   const lags: number[] = [];
-  let cancel = look();
+  let cancel = scheduleSample();
   return { lagMs: () => Math.max(0, ...lags), stop: () => cancel() };
 
-  function look(): () => void {
-    const due = clock.monotonic() + everyMs;
-    return clock.after(everyMs, () => {
+  function scheduleSample(): () => void {
+    const due = clock.monotonic() + intervalMs;
+    return clock.after(intervalMs, () => {
       lags.push(clock.monotonic() - due);
       if (lags.length > 10) lags.shift();
-      cancel = look();
+      cancel = scheduleSample();
     });
   }
 }
 
-function names(states: readonly WatchState[]): string {
-  return states.map((state) => resourceName(state.type)).join(', ');
+function resourceNames(states: readonly WatchState[]): string {
+  return states.map((state) => qualifiedResourceName(state.type)).join(', ');
 }

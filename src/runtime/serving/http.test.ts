@@ -3,19 +3,19 @@ import { Registry, Gauge } from 'prom-client';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { mentions } from '../../../test/support/messages.ts';
 import { systemClock } from '../system.ts';
-import type { Check } from './checks.ts';
-import { serveHttp, type HttpServer } from './http.ts';
+import type { HealthCheck } from './checks.ts';
+import { startHealthAndMetricsServer, type HttpServer } from './http.ts';
 
 let server: HttpServer;
-let health: Record<string, Check>;
-let readiness: Record<string, Check>;
+let health: Record<string, HealthCheck>;
+let readiness: Record<string, HealthCheck>;
 
 beforeEach(async () => {
   health = { 'event-loop': () => undefined, watches: () => undefined };
   readiness = { caches: () => undefined };
   const metrics = new Registry();
   new Gauge({ name: 'answer', help: 'x', registers: [metrics] }).set(42);
-  server = await serveHttp({
+  server = await startHealthAndMetricsServer({
     clock: systemClock,
     port: 0,
     health,
@@ -71,7 +71,9 @@ describe('the HTTP server', () => {
 
   it('says why it cannot listen', async () => {
     const options = { clock: systemClock, port: server.port, health, readiness, metrics: new Registry() };
-    await expect(serveHttp(options)).rejects.toThrow(mentions('EADDRINUSE', '--http-port', '--web-port'));
+    await expect(startHealthAndMetricsServer(options)).rejects.toThrow(
+      mentions('EADDRINUSE', '--http-port', '--web-port'),
+    );
   });
 });
 

@@ -4,41 +4,43 @@ import express, { type Express, type Response } from 'express';
 import helmet from 'helmet';
 import type { Registry } from 'prom-client';
 import { type Clock, sleep } from '../../kube/ports.ts';
-import type { Check } from './checks.ts';
-import { boundedServer } from './listener.ts';
+import type { HealthCheck } from './checks.ts';
+import { createLimitedHttpServer } from './listener.ts';
 
 /** Serves /healthz, /readyz and /metrics, and whatever else is mounted. Resolves when it listens. */
-export async function serveHttp(options: HttpOptions): Promise<HttpServer> {
-  const app = emptyApp();
-  app.get('/healthz', (_request, response) => answer(response, options.health));
-  app.get('/readyz', (_request, response) => answer(response, options.readiness));
-  let counted = { at: -Infinity, text: Promise.resolve('') };
+export async function startHealthAndMetricsServer(options: HealthServerOptions): Promise<HttpServer> {
+  const app = createApp();
+  app.get('/healthz', (_request, response) => sendCheckResults(response, options.health));
+  app.get('/readyz', (_request, response) => sendCheckResults(response, options.readiness));
+  let cachedMetrics = { at: -Infinity, text: Promise.resolve('') };
   app.get('/metrics', async (_request, response) => {
     const at = options.clock.monotonic();
     // Counting goes over every resource: anybody may ask, as often as he likes.
-    if (at - counted.at >= countedMs) counted = { at, text: options.metrics.metrics() };
-    response.type(options.metrics.contentType).send(await counted.text);
+    if (at - cachedMetrics.at >= metricsCacheMs) cachedMetrics = { at, text: options.metrics.metrics() };
+    response.type(options.metrics.contentType).send(await cachedMetrics.text);
   });
   options.mount?.(app);
   return serve(app, options);
 }
 
 /** So long metrics are not counted again. */
-const countedMs = 1_000;
+const metricsCacheMs = 1_000;
 
 /** Serves what is mounted and nothing else. Resolves when it listens. */
-export async function servePages(options: Place & { readonly mount: (app: Express) => void }): Promise<HttpServer> {
-  const app = emptyApp();
+export async function startWebServer(
+  options: ListenOptions & { readonly mount: (app: Express) => void },
+): Promise<HttpServer> {
+  const app = createApp();
   options.mount(app);
   return serve(app, options);
 }
 
-function emptyApp(): Express {
+function createApp(): Express {
   const app = express();
   app.disable('x-powered-by');
   app.use(
     helmet({
-      contentSecurityPolicy: { useDefaults: false, directives: policy },
+      contentSecurityPolicy: { useDefaults: false, directives: cspDirectives },
       strictTransportSecurity: false,
       // With none at all, browsers say `Origin: null` of our own forms.
       referrerPolicy: { policy: 'same-origin' },
@@ -47,9 +49,12 @@ function emptyApp(): Express {
   return app;
 }
 
-async function serve(app: Express, { clock, host = '127.0.0.1', port: wanted = 8080 }: Place): Promise<HttpServer> {
-  const server = boundedServer(app);
-  await listen(server, wanted, host);
+async function serve(
+  app: Express,
+  { clock, host = '127.0.0.1', port: requestedPort = 8080 }: ListenOptions,
+): Promise<HttpServer> {
+  const server = createLimitedHttpServer(app);
+  await listen(server, requestedPort, host);
   const { address, port, family } = server.address() as AddressInfo;
   return {
     port,
@@ -58,7 +63,7 @@ async function serve(app: Express, { clock, host = '127.0.0.1', port: wanted = 8
   };
 }
 
-export interface Place {
+export interface ListenOptions {
   readonly clock: Clock;
   /** Loopback unless said otherwise. */
   readonly host?: string;
@@ -66,17 +71,17 @@ export interface Place {
   readonly port?: number;
 }
 
-export interface HttpOptions extends Place {
+export interface HealthServerOptions extends ListenOptions {
   /** Restart this process when one of them fails. */
-  readonly health: Checks;
+  readonly health: HealthChecks;
   /** Send this process no traffic while one of them fails. */
-  readonly readiness: Checks;
+  readonly readiness: HealthChecks;
   readonly metrics: Pick<Registry, 'contentType' | 'metrics'>;
   /** Adds routes of others. */
   readonly mount?: (app: Express) => void;
 }
 
-export type Checks = Readonly<Record<string, Check>>;
+export type HealthChecks = Readonly<Record<string, HealthCheck>>;
 
 export interface HttpServer {
   readonly port: number;
@@ -86,7 +91,7 @@ export interface HttpServer {
 }
 
 /** Nothing from elsewhere, nothing inline. */
-const policy = {
+const cspDirectives = {
   'default-src': ["'none'"],
   'script-src': ["'self'"],
   'style-src': ["'self'"],
@@ -98,7 +103,7 @@ const policy = {
 };
 
 /** The form of kube-apiserver: a line for each check, 503 when one fails. */
-function answer(response: Response, checks: Checks): void {
+function sendCheckResults(response: Response, checks: HealthChecks): void {
   const results = Object.entries(checks).map(([name, check]) => ({ name, reason: check() }));
   const lines = results.map(({ name, reason }) =>
     reason === undefined ? `[+]${name} ok` : `[-]${name} failed: ${reason}`,

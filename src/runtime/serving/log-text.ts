@@ -1,19 +1,19 @@
-import { plain } from '../../kube/plain.ts';
+import { sanitizeForTerminal } from '../../kube/plain.ts';
 
 /**
  * One JSON line of the log as a line for a terminal, with the stack of an error below it:
  *
  *     12:34:56.789 WARN  Keystone openstack/keystone: waiting for MariaDB  attempt=3 after="5 s"
  */
-export function textLine(json: string): string {
-  const { time, level, msg, err, ...fields } = JSON.parse(json) as Line;
-  const details = Object.entries(fields).map(([name, value]) => `${name}=${shown(value)}`);
+export function formatLogLineAsText(json: string): string {
+  const { time, level, msg, err, ...fields } = JSON.parse(json) as LogLine;
+  const details = Object.entries(fields).map(([name, value]) => `${name}=${formatValue(value)}`);
   const head = [time?.slice(11, 23), level?.toUpperCase().padEnd(5), [msg, ...details].filter(Boolean).join('  ')];
   const stack = err === undefined ? '' : `${(err.stack ?? err.message ?? '').replaceAll(/^/gm, '    ')}\n`;
-  return plain(`${head.join(' ')}\n${stack}`);
+  return sanitizeForTerminal(`${head.join(' ')}\n${stack}`);
 }
 
-interface Line {
+interface LogLine {
   time?: string;
   level?: string;
   msg?: string;
@@ -21,7 +21,7 @@ interface Line {
   [field: string]: unknown;
 }
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   if (typeof value === 'string' && /^[^\s"=]+$/.test(value)) return value;
   return JSON.stringify(value);
 }

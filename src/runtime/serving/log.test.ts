@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { ApiError } from '../../kube/errors.ts';
 import { Builtin } from '../../kube/object.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
-import { createLog, logFor, type LogOptions } from './log.ts';
+import { createLogger, resourceLogger, type LogOptions } from './log.ts';
 
 let lines: string[];
 
@@ -12,7 +12,7 @@ beforeEach(() => {
 
 function log(options: Partial<LogOptions> = {}) {
   const destination = { write: (line: string) => lines.push(line) };
-  return createLog({ clock: new VirtualClock(), destination, ...options });
+  return createLogger({ clock: new VirtualClock(), destination, ...options });
 }
 
 const written = () => JSON.parse(lines.join('')) as Record<string, unknown>;
@@ -29,7 +29,7 @@ describe('the log', () => {
   });
 
   it('names the resource in every line of its child', () => {
-    logFor(log(), Builtin.Deployment, { namespace: 'openstack', name: 'keystone' }).info('hello');
+    resourceLogger(log(), Builtin.Deployment, { namespace: 'openstack', name: 'keystone' }).info('hello');
     expect(written()).toMatchObject({ resource: 'deployments.apps', namespace: 'openstack', name: 'keystone' });
   });
 

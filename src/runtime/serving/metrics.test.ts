@@ -13,9 +13,9 @@ beforeEach(() => {
 });
 
 /** The samples of the scraped page whose line begins so. */
-async function samples(start: string): Promise<string[]> {
+async function samples(prefix: string): Promise<string[]> {
   const page = await metrics.registry.metrics();
-  return page.split('\n').filter((line) => line.startsWith(start));
+  return page.split('\n').filter((line) => line.startsWith(prefix));
 }
 
 describe('metrics', () => {

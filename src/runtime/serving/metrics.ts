@@ -1,10 +1,10 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
-import { resourceName, type ResourceType } from '../../kube/object.ts';
+import { qualifiedResourceName, type ResourceType } from '../../kube/object.ts';
 import type { Clock } from '../../kube/ports.ts';
 import type { ReflectorStats } from '../caches/reflector.ts';
-import type { RequestInfo } from '../client/client.ts';
+import type { ApiRequestInfo } from '../client/client.ts';
 import { version } from '../../version.ts';
-import type { QueueHooks } from '../queue/queue.ts';
+import type { WorkQueueHooks } from '../queue/queue.ts';
 
 /**
  * A registry with what this operator measures: under the names and labels of controller-runtime where it has one, so
@@ -13,12 +13,12 @@ import type { QueueHooks } from '../queue/queue.ts';
 export function createMetrics(options: { readonly clock: Clock }) {
   const registry = new Registry();
   const registers = [registry];
-  const built = ['version', 'node_version'];
+  const buildLabels = ['version', 'node_version'];
   gauge(
     registers,
     'openstack_operator_build_info',
     'Version of the operator and of Node.js. The value is always 1.',
-    built,
+    buildLabels,
     (info) => info.set({ version, node_version: process.version }, 1),
   );
   return {
@@ -109,7 +109,7 @@ function machineMetrics(registers: Registers) {
       'Total number of state machine transitions.',
       ['kind', 'from', 'to'],
     ),
-    wentBack: counter(
+    etcdRestores: counter(
       registers,
       'openstack_operator_etcd_restores_total',
       'Total number of times that the operator detected an etcd restore.',
@@ -118,7 +118,7 @@ function machineMetrics(registers: Registers) {
   };
 }
 
-function requestMetrics(registers: Registers): (request: RequestInfo) => void {
+function requestMetrics(registers: Registers): (request: ApiRequestInfo) => void {
   const requests = counter(
     registers,
     'rest_client_requests_total',
@@ -145,31 +145,31 @@ function queueMetrics(registers: Registers, clock: Clock) {
     'Total number of items requeued after a failure.',
     name,
   );
-  const waited = histogram(
+  const queueDuration = histogram(
     'workqueue_queue_duration_seconds',
     'Time that an item waits in the work queue, in seconds.',
   );
-  const worked = histogram(
+  const workDuration = histogram(
     'workqueue_work_duration_seconds',
     'Time taken to process an item from the work queue, in seconds.',
   );
-  scraped('workqueue_depth', 'Number of items waiting in the work queue.', (queue) => queue.length);
-  scraped(
+  queueGauge('workqueue_depth', 'Number of items waiting in the work queue.', (queue) => queue.length);
+  queueGauge(
     'workqueue_unfinished_work_seconds',
     'Total time spent so far on the items in progress, in seconds.',
     (queue) => secondsOfWork(queue).reduce((sum, seconds) => sum + seconds, 0),
   );
-  scraped(
+  queueGauge(
     'workqueue_longest_running_processor_seconds',
     'Time spent so far on the oldest item in progress, in seconds.',
     (queue) => Math.max(0, ...secondsOfWork(queue)),
   );
   return {
-    queueHooks: (queue: string): QueueHooks => ({
+    queueHooks: (queue: string): WorkQueueHooks => ({
       added: () => adds.inc({ name: queue }),
       retried: () => retries.inc({ name: queue }),
-      started: (ms) => waited.observe({ name: queue }, ms / 1_000),
-      done: (ms) => worked.observe({ name: queue }, ms / 1_000),
+      started: (ms) => queueDuration.observe({ name: queue }, ms / 1_000),
+      done: (ms) => workDuration.observe({ name: queue }, ms / 1_000),
     }),
     watchQueue: (queue: string, state: QueueState) => void queues.set(queue, state),
   };
@@ -178,7 +178,7 @@ function queueMetrics(registers: Registers, clock: Clock) {
     return new Histogram({ name: metric, help, labelNames: name, buckets: QUEUE_BUCKETS, registers });
   }
 
-  function scraped(metric: string, help: string, read: (queue: QueueState) => number): void {
+  function queueGauge(metric: string, help: string, read: (queue: QueueState) => number): void {
     gauge(registers, metric, help, name, (target) => {
       for (const [queue, state] of queues) target.set({ name: queue }, read(state));
     });
@@ -194,7 +194,7 @@ interface ReflectorState {
   readonly stats: Readonly<ReflectorStats>;
 }
 
-const reflectorCounts = {
+const reflectorStatDescriptions = {
   lists: 'list operations',
   watches: 'watches started',
   events: 'watch events received',
@@ -203,12 +203,18 @@ const reflectorCounts = {
 
 function reflectorMetrics(registers: Registers): (reflector: ReflectorState) => void {
   const reflectors: ReflectorState[] = [];
-  for (const what of ['lists', 'watches', 'events', 'errors'] as const) {
-    const name = `openstack_operator_reflector_${what}_total`;
-    counter(registers, name, `Total number of ${reflectorCounts[what]}, by resource type.`, ['resource'], (target) => {
-      target.reset();
-      for (const { type, stats } of reflectors) target.inc({ resource: resourceName(type) }, stats[what]);
-    });
+  for (const stat of ['lists', 'watches', 'events', 'errors'] as const) {
+    const name = `openstack_operator_reflector_${stat}_total`;
+    counter(
+      registers,
+      name,
+      `Total number of ${reflectorStatDescriptions[stat]}, by resource type.`,
+      ['resource'],
+      (target) => {
+        target.reset();
+        for (const { type, stats } of reflectors) target.inc({ resource: qualifiedResourceName(type) }, stats[stat]);
+      },
+    );
   }
   return (reflector) => void reflectors.push(reflector);
 }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { KubeObject } from '../../kube/object.ts';
 import { kinds } from '../../machines/index.ts';
-import { standingMetrics } from './standing-metrics.ts';
+import { renderResourceMetrics } from './standing-metrics.ts';
 
 const now = Date.parse('2026-01-01T00:10:00Z');
 const keystones = kinds.filter(({ declaration }) => declaration.kind === 'Keystone');
@@ -18,7 +18,7 @@ it('tells of each resource how it stands, and for how long it has not served', (
     machine: { version: 1, state: 'Degraded', attempts: { 'db-sync': { key: 'k', failures: 2 } } },
   };
   const up = { conditions: [condition('Available', 'True')], machine: { version: 1, state: 'Ready' } };
-  const text = standingMetrics(keystones, () => [keystone('a', down), keystone('b', up), keystone('c')], now);
+  const text = renderResourceMetrics(keystones, () => [keystone('a', down), keystone('b', up), keystone('c')], now);
   const samples = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
   const a = 'kind="Keystone",namespace="cloud",name="a"';
   expect(samples).toEqual([
@@ -36,6 +36,8 @@ it('tells of each resource how it stands, and for how long it has not served', (
 });
 
 it('keeps its form whatever somebody writes into a status', () => {
-  const odd = { machine: { version: 1, state: 'Re"ady\n# TYPE x' } };
-  expect(standingMetrics(keystones, () => [keystone('a', odd)], now)).toContain('state="Re_ady_# TYPE x"} 1\n');
+  const malformed = { machine: { version: 1, state: 'Re"ady\n# TYPE x' } };
+  expect(renderResourceMetrics(keystones, () => [keystone('a', malformed)], now)).toContain(
+    'state="Re_ady_# TYPE x"} 1\n',
+  );
 });

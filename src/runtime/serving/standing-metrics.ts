@@ -1,10 +1,10 @@
 import type { KubeObject } from '../../kube/object.ts';
-import type { Kind } from '../../machines/engine/kind.ts';
-import { nodesStatus } from '../../machines/engine/status/nodes.ts';
-import { storedStatus } from '../../machines/engine/status/stored.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { nodesStatusSchema } from '../../machines/engine/status/nodes.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored.ts';
 
 /** Those that people alert on. */
-export const exportedConditions = new Set([
+export const conditionTypesInMetrics = new Set([
   'Ready',
   'Available',
   'Stalled',
@@ -16,7 +16,7 @@ export const exportedConditions = new Set([
 
 const resourceLabels = ['kind', 'namespace', 'name'];
 
-export const resourceMetrics = {
+export const resourceMetricDefinitions = {
   openstack_operator_resources: { help: 'Number of custom resources in each state.', labelNames: ['kind', 'state'] },
   openstack_operator_resource_condition: {
     help: 'Whether a status condition of a custom resource is True (1) or not (0).',
@@ -48,12 +48,12 @@ export const resourceMetrics = {
  * How each resource stands, from its status alone: a standby tells the same as the leader. As text in Prometheus' format:
  * ten thousand resources have fifty thousand lines, with which a registry would keep the event loop for a second.
  */
-export function standingMetrics(
-  kinds: readonly Kind[],
-  all: (kind: Kind) => readonly KubeObject[],
+export function renderResourceMetrics(
+  kinds: readonly KindDefinition[],
+  listResources: (kind: KindDefinition) => readonly KubeObject[],
   now: number,
 ): string {
-  const lines: Record<keyof typeof resourceMetrics, string[]> = {
+  const lines: Record<keyof typeof resourceMetricDefinitions, string[]> = {
     openstack_operator_resources: [],
     openstack_operator_resource_condition: [],
     openstack_operator_resource_unavailable_seconds: [],
@@ -62,48 +62,55 @@ export function standingMetrics(
     openstack_operator_nodes_ready: [],
     openstack_operator_node_unreachable: [],
   };
-  for (const one of kinds) {
-    const { kind } = one.declaration;
+  for (const definition of kinds) {
+    const { kind } = definition.declaration;
     const states = new Map<string, number>();
-    for (const cr of all(one)) {
+    for (const cr of listResources(definition)) {
       const { namespace = '', name } = cr.metadata;
-      const status = storedStatus(cr);
+      const status = readStoredStatus(cr);
       const state = status?.state.split('.')[0] ?? 'Pending';
       states.set(state, (states.get(state) ?? 0) + 1);
       const resource = `kind="${kind}",namespace="${namespace}",name="${name}"`;
-      let since = now;
-      for (const { type, status: is, lastTransitionTime } of status?.conditions ?? []) {
-        if (!exportedConditions.has(type)) continue;
-        lines.openstack_operator_resource_condition.push(`{${resource},condition="${type}"} ${is === 'True' ? 1 : 0}`);
-        if (type === 'Available' && is === 'False' && state === 'Degraded') since = Date.parse(lastTransitionTime);
+      let unavailableSince = now;
+      for (const { type, status: conditionStatus, lastTransitionTime } of status?.conditions ?? []) {
+        if (!conditionTypesInMetrics.has(type)) continue;
+        lines.openstack_operator_resource_condition.push(
+          `{${resource},condition="${type}"} ${conditionStatus === 'True' ? 1 : 0}`,
+        );
+        if (type === 'Available' && conditionStatus === 'False' && state === 'Degraded')
+          unavailableSince = Date.parse(lastTransitionTime);
       }
-      lines.openstack_operator_resource_unavailable_seconds.push(`{${resource}} ${Math.max(0, now - since) / 1000}`);
+      lines.openstack_operator_resource_unavailable_seconds.push(
+        `{${resource}} ${Math.max(0, now - unavailableSince) / 1000}`,
+      );
       for (const [job, { failures }] of Object.entries(status?.machine.attempts ?? {}))
-        lines.openstack_operator_resource_job_failures.push(`{${resource},job="${labelValue(job)}"} ${failures}`);
+        lines.openstack_operator_resource_job_failures.push(
+          `{${resource},job="${sanitizeLabelValue(job)}"} ${failures}`,
+        );
       const nodes = nodesOf(cr);
       if (nodes === undefined) continue;
       lines.openstack_operator_nodes.push(`{${resource}} ${nodes.total}`);
       lines.openstack_operator_nodes_ready.push(`{${resource}} ${nodes.ready}`);
       for (const node of new Set(nodes.unreachable))
-        lines.openstack_operator_node_unreachable.push(`{${resource},node="${labelValue(node, 253)}"} 1`);
+        lines.openstack_operator_node_unreachable.push(`{${resource},node="${sanitizeLabelValue(node, 253)}"} 1`);
     }
     for (const [state, count] of states)
-      lines.openstack_operator_resources.push(`{kind="${kind}",state="${labelValue(state)}"} ${count}`);
+      lines.openstack_operator_resources.push(`{kind="${kind}",state="${sanitizeLabelValue(state)}"} ${count}`);
   }
   return Object.entries(lines)
     .map(([metric, values]) => {
-      const about = `# HELP ${metric} ${resourceMetrics[metric as keyof typeof resourceMetrics].help}\n# TYPE ${metric} gauge\n`;
-      return about + values.map((value) => `${metric}${value}\n`).join('');
+      const header = `# HELP ${metric} ${resourceMetricDefinitions[metric as keyof typeof resourceMetricDefinitions].help}\n# TYPE ${metric} gauge\n`;
+      return header + values.map((value) => `${metric}${value}\n`).join('');
     })
     .join('');
 }
 
 function nodesOf(cr: KubeObject) {
   const nodes = (cr['status'] as { nodes?: unknown } | undefined)?.nodes;
-  return nodes === undefined ? undefined : nodesStatus.safeParse(nodes).data;
+  return nodes === undefined ? undefined : nodesStatusSchema.safeParse(nodes).data;
 }
 
 /** Names of objects need none of this; whoever may write a status may write anything there. */
-function labelValue(text: string, maxLength = 64): string {
+function sanitizeLabelValue(text: string, maxLength = 64): string {
   return text.slice(0, maxLength).replaceAll(/["\\\n]/g, '_');
 }

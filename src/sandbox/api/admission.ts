@@ -1,100 +1,124 @@
 import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
-import { isRecord, isSame, type JsonObject, recordAt, recordsAt } from '../json.ts';
-import { forbidden } from '../refusal.ts';
-import type { Store } from '../store/store.ts';
-import { TEMPLATE_GENERATION, withDefaults } from './defaults.ts';
-import { each, fill, within } from './fill.ts';
+import { isRecord, isJsonEqual, type JsonObject, recordAt, recordsAt } from '../json.ts';
+import { forbiddenError } from '../refusal.ts';
+import type { ObjectStore } from '../store/store.ts';
+import { TEMPLATE_GENERATION_ANNOTATION, withServerDefaults } from './defaults.ts';
+import { updateListItems, fillMissingFields, updateRecordField } from './fill.ts';
 
 /** A built-in object as the server would store it on creation: defaults, and what needs other objects or counters. */
-export function admitCreation(store: Store, type: ResourceType, object: KubeObject, serial: () => number): KubeObject {
-  const filled = withDefaults(type, object);
+export function admitCreate(
+  store: ObjectStore,
+  type: ResourceType,
+  object: KubeObject,
+  nextSerial: () => number,
+): KubeObject {
+  const defaulted = withServerDefaults(type, object);
   switch (`${type.kind}.${type.group}`) {
     case 'Namespace.':
-      return { ...filled, spec: { finalizers: ['kubernetes'] }, status: { phase: 'Active' } };
+      return { ...defaulted, spec: { finalizers: ['kubernetes'] }, status: { phase: 'Active' } };
     case 'Service.':
-      return withNodePorts(withClusterIP(filled, serial));
+      return withNodePorts(withClusterIP(defaulted, nextSerial));
     case 'Pod.':
-      return admitPod(store, filled);
+      return admitPod(store, defaulted);
     case 'PersistentVolumeClaim.':
       return {
-        ...withDefaultClass(store, filled),
-        metadata: { ...filled.metadata, finalizers: withMember(filled.metadata.finalizers, CLAIM_PROTECTION) },
+        ...withDefaultClass(store, defaulted),
+        metadata: {
+          ...defaulted.metadata,
+          finalizers: withItem(defaulted.metadata.finalizers, PVC_PROTECTION_FINALIZER),
+        },
         status: { phase: 'Pending' },
       };
     case 'Job.batch':
-      return { ...withJobSelector(filled), status: {} };
+      return { ...withJobSelector(defaulted), status: {} };
     case 'CustomResourceDefinition.apiextensions.k8s.io':
-      return { ...filled, status: definitionStatus(filled) };
+      return { ...defaulted, status: initialCrdStatus(defaulted) };
     case 'Ingress.networking.k8s.io':
-      return { ...filled, status: { loadBalancer: {} } };
+      return { ...defaulted, status: { loadBalancer: {} } };
     case 'Deployment.apps':
-      return { ...filled, status: {} };
+      return { ...defaulted, status: {} };
     case 'ReplicaSet.apps':
     case 'StatefulSet.apps':
-      return { ...filled, status: { replicas: 0 } };
+      return { ...defaulted, status: { replicas: 0 } };
     case 'DaemonSet.apps': {
-      const none = { currentNumberScheduled: 0, numberMisscheduled: 0, desiredNumberScheduled: 0, numberReady: 0 };
-      return { ...filled, status: none };
+      const zeroCounts = {
+        currentNumberScheduled: 0,
+        numberMisscheduled: 0,
+        desiredNumberScheduled: 0,
+        numberReady: 0,
+      };
+      return { ...defaulted, status: zeroCounts };
     }
     case 'PodDisruptionBudget.policy': {
-      const none = { disruptionsAllowed: 0, currentHealthy: 0, desiredHealthy: 0, expectedPods: 0 };
-      return { ...filled, status: none };
+      const zeroCounts = { disruptionsAllowed: 0, currentHealthy: 0, desiredHealthy: 0, expectedPods: 0 };
+      return { ...defaulted, status: zeroCounts };
     }
     default:
-      return filled;
+      return defaulted;
   }
 }
 
 /** The same for a write to what exists: allocated values survive a writer that leaves them out. */
 export function admitUpdate(type: ResourceType, old: KubeObject, object: KubeObject): KubeObject {
-  const filled = withDefaults(type, object);
+  const defaulted = withServerDefaults(type, object);
   switch (`${type.kind}.${type.group}`) {
     case 'Service.': {
       const { clusterIP, clusterIPs, ipFamilies, ipFamilyPolicy } = recordAt(old, 'spec');
       const allocated = { clusterIP, clusterIPs, ipFamilies, ipFamilyPolicy };
-      return withNodePorts(within(filled, 'spec', (spec) => fill(spec, allocated)) as KubeObject, old);
+      return withNodePorts(
+        updateRecordField(defaulted, 'spec', (spec) => fillMissingFields(spec, allocated)) as KubeObject,
+        old,
+      );
     }
     case 'DaemonSet.apps':
-      return withTemplateGeneration(old, filled);
+      return withTemplateGeneration(old, defaulted);
     case 'Namespace.':
-      return within({ ...filled, spec: filled['spec'] ?? old['spec'] }, 'spec', (spec) =>
-        fill(spec, { finalizers: recordAt(old, 'spec')['finalizers'] }),
+      return updateRecordField({ ...defaulted, spec: defaulted['spec'] ?? old['spec'] }, 'spec', (spec) =>
+        fillMissingFields(spec, { finalizers: recordAt(old, 'spec')['finalizers'] }),
       ) as KubeObject;
     default:
-      return filled;
+      return defaulted;
   }
 }
 
-export const CLAIM_PROTECTION = 'kubernetes.io/pvc-protection';
-export const DEFAULT_CLASS = 'storageclass.kubernetes.io/is-default-class';
+export const PVC_PROTECTION_FINALIZER = 'kubernetes.io/pvc-protection';
+export const DEFAULT_STORAGE_CLASS_ANNOTATION = 'storageclass.kubernetes.io/is-default-class';
 
 /** Counts the templates; nobody else may. */
-function withTemplateGeneration(old: KubeObject, set: KubeObject): KubeObject {
-  const isNew = !isSame(recordAt(old, 'spec')['template'], recordAt(set, 'spec')['template']);
-  const before = Number(old.metadata.annotations?.[TEMPLATE_GENERATION] ?? 1);
-  const annotations = { ...set.metadata.annotations, [TEMPLATE_GENERATION]: String(isNew ? before + 1 : before) };
-  return { ...set, metadata: { ...set.metadata, annotations } };
+function withTemplateGeneration(old: KubeObject, daemonSet: KubeObject): KubeObject {
+  const isTemplateChanged = !isJsonEqual(recordAt(old, 'spec')['template'], recordAt(daemonSet, 'spec')['template']);
+  const before = Number(old.metadata.annotations?.[TEMPLATE_GENERATION_ANNOTATION] ?? 1);
+  const annotations = {
+    ...daemonSet.metadata.annotations,
+    [TEMPLATE_GENERATION_ANNOTATION]: String(isTemplateChanged ? before + 1 : before),
+  };
+  return { ...daemonSet, metadata: { ...daemonSet.metadata, annotations } };
 }
 
-function withMember(list: readonly string[] | undefined, member: string): string[] {
-  return [...(list ?? []).filter((item) => item !== member), member];
+function withItem(list: readonly string[] | undefined, added: string): string[] {
+  return [...(list ?? []).filter((item) => item !== added), added];
 }
 
 /** A controller fills in the rest. */
-function definitionStatus(definition: KubeObject): JsonObject {
-  const stored = recordsAt(definition, 'spec', 'versions').find((version) => version['storage'] === true);
-  return { conditions: null, acceptedNames: { plural: '', kind: '' }, storedVersions: [stored?.['name']] };
+function initialCrdStatus(crd: KubeObject): JsonObject {
+  const storageVersion = recordsAt(crd, 'spec', 'versions').find((version) => version['storage'] === true);
+  return { conditions: null, acceptedNames: { plural: '', kind: '' }, storedVersions: [storageVersion?.['name']] };
 }
 
-function withClusterIP(service: KubeObject, serial: () => number): KubeObject {
-  const given = recordAt(service, 'spec');
-  const spec = given['type'] === 'ExternalName' ? given : fill(given, familiesFor(given));
+function withClusterIP(service: KubeObject, nextSerial: () => number): KubeObject {
+  const requested = recordAt(service, 'spec');
+  const spec =
+    requested['type'] === 'ExternalName' ? requested : fillMissingFields(requested, defaultIpFamilies(requested));
   if (spec['clusterIP'] === undefined || spec['clusterIP'] === '') {
-    const n = serial();
+    const n = nextSerial();
     const clusterIP = `10.96.${Math.floor(n / 254) % 256}.${(n % 254) + 1}`;
     return { ...service, spec: { ...spec, clusterIP, clusterIPs: [clusterIP] }, status: { loadBalancer: {} } };
   }
-  return { ...service, spec: fill(spec, { clusterIPs: [spec['clusterIP']] }), status: { loadBalancer: {} } };
+  return {
+    ...service,
+    spec: fillMissingFields(spec, { clusterIPs: [spec['clusterIP']] }),
+    status: { loadBalancer: {} },
+  };
 }
 
 /** Ports by which every node leads in: those that it had, or of a few that its cluster IP stands for. */
@@ -102,53 +126,57 @@ function withNodePorts(service: KubeObject, old?: KubeObject): KubeObject {
   const { type, clusterIP } = recordAt(service, 'spec');
   if (type !== 'NodePort' && type !== 'LoadBalancer') return service;
   const [third = 0, fourth = 0] = String(clusterIP).split('.').slice(2).map(Number);
-  const known = recordsAt(old, 'spec', 'ports');
+  const oldPorts = recordsAt(old, 'spec', 'ports');
   let next = (third * 254 + fourth) * 4;
-  const numbered = (port: JsonObject): JsonObject => {
-    const same = known.find((one) => one['port'] === port['port'] && one['protocol'] === port['protocol']);
-    return fill(port, { nodePort: same?.['nodePort'] ?? 30_000 + (next++ % 2768) });
+  const assignNodePort = (port: JsonObject): JsonObject => {
+    const oldPort = oldPorts.find(
+      (candidate) => candidate['port'] === port['port'] && candidate['protocol'] === port['protocol'],
+    );
+    return fillMissingFields(port, { nodePort: oldPort?.['nodePort'] ?? 30_000 + (next++ % 2768) });
   };
-  return within(service, 'spec', (spec) => each(spec, 'ports', numbered)) as KubeObject;
+  return updateRecordField(service, 'spec', (spec) => updateListItems(spec, 'ports', assignNodePort)) as KubeObject;
 }
 
 /** Without a cluster IP and without Pods of its own, a Service is of both families. */
-function familiesFor({ clusterIP, selector }: JsonObject): JsonObject {
+function defaultIpFamilies({ clusterIP, selector }: JsonObject): JsonObject {
   return clusterIP === 'None' && selector === undefined
     ? { ipFamilies: ['IPv4', 'IPv6'], ipFamilyPolicy: 'RequireDualStack' }
     : { ipFamilies: ['IPv4'], ipFamilyPolicy: 'SingleStack' };
 }
 
-function admitPod(store: Store, pod: KubeObject): KubeObject {
+function admitPod(store: ObjectStore, pod: KubeObject): KubeObject {
   const { name, namespace = '' } = pod.metadata;
   const account = String(recordAt(pod, 'spec')['serviceAccountName'] ?? 'default');
   if (store.get(Builtin.ServiceAccount, `${namespace}/${account}`) === undefined) {
     const why = `error looking up service account ${namespace}/${account}: serviceaccount "${account}" not found`;
-    throw forbidden('pods', name, why);
+    throw forbiddenError('pods', name, why);
   }
-  const spec = fill(recordAt(pod, 'spec'), { serviceAccountName: account, serviceAccount: account });
+  const spec = fillMissingFields(recordAt(pod, 'spec'), { serviceAccountName: account, serviceAccount: account });
   return { ...pod, spec, status: { phase: 'Pending', qosClass: qosClassOf(spec) } };
 }
 
 function qosClassOf(spec: JsonObject): string {
   const containers = [...recordsAt(spec, 'initContainers'), ...recordsAt(spec, 'containers')];
-  const sets = containers.map(
+  const requestsAndLimits = containers.map(
     ({ resources }) => [recordAt(resources, 'requests'), recordAt(resources, 'limits')] as const,
   );
-  if (sets.every(([requests, limits]) => Object.keys(requests).length + Object.keys(limits).length === 0))
+  if (requestsAndLimits.every(([requests, limits]) => Object.keys(requests).length + Object.keys(limits).length === 0))
     return 'BestEffort';
-  const isGuaranteed = sets.every(([requests, limits]) =>
+  const isGuaranteed = requestsAndLimits.every(([requests, limits]) =>
     ['cpu', 'memory'].every((key) => limits[key] !== undefined && requests[key] === limits[key]),
   );
   return isGuaranteed ? 'Guaranteed' : 'Burstable';
 }
 
-function withDefaultClass(store: Store, claim: KubeObject): KubeObject {
+function withDefaultClass(store: ObjectStore, claim: KubeObject): KubeObject {
   const spec = recordAt(claim, 'spec');
   if (spec['storageClassName'] !== undefined) return claim;
-  const standard = store
+  const defaultClass = store
     .list(Builtin.StorageClass)
-    .find((storageClass) => storageClass.metadata.annotations?.[DEFAULT_CLASS] === 'true');
-  return standard === undefined ? claim : { ...claim, spec: { ...spec, storageClassName: standard.metadata.name } };
+    .find((storageClass) => storageClass.metadata.annotations?.[DEFAULT_STORAGE_CLASS_ANNOTATION] === 'true');
+  return defaultClass === undefined
+    ? claim
+    : { ...claim, spec: { ...spec, storageClassName: defaultClass.metadata.name } };
 }
 
 /** The selector and labels that tie Pods to this very Job. */

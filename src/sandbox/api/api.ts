@@ -5,57 +5,71 @@ import {
   type KubeObject,
   type ObjectRef,
   type ResourceType,
-  resourceName,
+  qualifiedResourceName,
 } from '../../kube/object.ts';
 import type { Clock, Random } from '../../kube/ports.ts';
-import { configFor, isSameButTimes, Ownership, type Writer } from '../apply/ownership.ts';
-import { copyOf, freeze, isRecord, isSame, type JsonObject, mergePatch, recordAt, share } from '../json.ts';
 import {
-  alreadyExists,
-  badRequest,
-  conflict,
-  definitionTerminating,
-  failure,
-  invalid,
-  invalidPatch,
-  notFound,
-  notServed,
-  terminating,
-  Unreadable,
+  toApplyConfiguration,
+  isEqualIgnoringManagedFieldsTimes,
+  ManagedFieldsTracker,
+  type FieldManager,
+} from '../apply/ownership.ts';
+import {
+  cloneJson,
+  deepFreeze,
+  isRecord,
+  isJsonEqual,
+  type JsonObject,
+  mergePatch,
+  recordAt,
+  shareUnchanged,
+} from '../json.ts';
+import {
+  alreadyExistsError,
+  badRequestError,
+  conflictError,
+  crdTerminatingError,
+  internalServerError,
+  invalidFieldError,
+  invalidPatchError,
+  notFoundError,
+  resourceNotServedError,
+  namespaceTerminatingError,
+  DecodeError,
 } from '../refusal.ts';
-import { checkSchemas, schemaFor } from '../schema/definition.ts';
-import { pageOf, type PageOptions } from '../store/pages.ts';
-import { Registry, type Served } from '../store/registry.ts';
-import { Store, type StoreCopy } from '../store/store.ts';
-import { admitCreation, admitUpdate } from './admission.ts';
-import { withDefaults } from './defaults.ts';
-import { deletionOf, isGone, timestamp } from './deletion.ts';
+import { assertCrdSchemasSupported, getCompiledCrdSchema } from '../schema/definition.ts';
+import { listObjectsPage, type ListPageOptions } from '../store/pages.ts';
+import { ResourceTypeRegistry, type ServedResourceType } from '../store/registry.ts';
+import { ObjectStore, type StoreSnapshot } from '../store/store.ts';
+import { admitCreate, admitUpdate } from './admission.ts';
+import { withServerDefaults } from './defaults.ts';
+import { markForDeletion, canRemoveFromStorage, formatTimestamp } from './deletion.ts';
 import {
-  checkHasVersion,
-  checkSameObject,
-  checkType,
-  checkVersion,
-  hasNewSpec,
-  immutable,
-  isReset,
-  keyFor,
-  metadataFor,
-  refIn,
-  uidConflict,
+  assertHasResourceVersion,
+  assertIdentityUnchanged,
+  assertTypeMatches,
+  assertResourceVersionMatches,
+  shouldIncrementGeneration,
+  immutableMetadataError,
+  isManagedFieldsReset,
+  storageKeyFor,
+  mergeWritableMetadata,
+  objectRefOf,
+  uidConflictError,
   withStatus,
 } from './identity.ts';
-import { checkedCustom, readObject, type Reading } from './reading.ts';
-import { checkTyped } from './typed.ts';
-import { refuseUnsupported } from './unsupported.ts';
-import { checkNewFinalizers, validate, validateUpdate } from './validation.ts';
+import { validateDecodedCustomResource, decodeRequestObject, type RequestDecodeOptions } from './reading.ts';
+import { validateApplyConfigTypes } from './typed.ts';
+import { rejectUnsupportedFeatures } from './unsupported.ts';
+import { rejectFinalizersAddedDuringDeletion, validateBuiltInObject, validateBuiltInUpdate } from './validation.ts';
 
-export interface SandboxOptions {
+export interface SandboxApiOptions {
   clock: Clock;
   random: Random;
   historyLength?: number;
 }
 
-export interface Write extends Reading {
+export interface SandboxWriteOptions extends RequestDecodeOptions {
   manager?: string;
   subresource?: 'status' | 'scale' | undefined;
   dryRun?: boolean | undefined;
@@ -64,16 +78,16 @@ export interface Write extends Reading {
 }
 
 /** What an API server had stored at one moment. */
-export interface ApiCopy {
-  readonly store: StoreCopy;
-  readonly ownership: ReadonlyMap<string, Ownership>;
+export interface ApiServerSnapshot {
+  readonly store: StoreSnapshot;
+  readonly ownership: ReadonlyMap<string, ManagedFieldsTracker>;
   readonly serial: number;
 }
 
 /** What an apply sets, and who owns what once it is stored. */
-interface Applied {
+interface AppliedConfig {
   readonly config: JsonObject;
-  readonly ownership: Ownership;
+  readonly ownership: ManagedFieldsTracker;
 }
 
 /**
@@ -81,17 +95,17 @@ interface Applied {
  * The operator speaks to it through `client()`; the simulated controllers call the verbs here directly.
  */
 export class SandboxApi {
-  readonly store: Store;
-  readonly registry = new Registry();
+  readonly store: ObjectStore;
+  readonly registry = new ResourceTypeRegistry();
   /** Asked before an object is made: whoever throws does not let it in. */
-  readonly gates = new Set<(type: ResourceType, name: string) => void>();
-  readonly #options: SandboxOptions;
-  readonly #ownership = new Map<string, Ownership>();
+  readonly admissionHooks = new Set<(type: ResourceType, name: string) => void>();
+  readonly #options: SandboxApiOptions;
+  readonly #ownership = new Map<string, ManagedFieldsTracker>();
   #serial = 0;
 
-  constructor(options: SandboxOptions) {
+  constructor(options: SandboxApiOptions) {
     this.#options = options;
-    this.store = new Store(options.historyLength);
+    this.store = new ObjectStore(options.historyLength);
     this.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'default' } });
   }
 
@@ -109,108 +123,124 @@ export class SandboxApi {
   }
 
   /** All of its state at this moment, for `putBack`. */
-  copy(): ApiCopy {
-    const ownership = new Map([...this.#ownership].map(([uid, each]) => [uid, each.copy()]));
-    return { store: this.store.copy(), ownership, serial: this.#serial };
+  snapshot(): ApiServerSnapshot {
+    const ownership = new Map([...this.#ownership].map(([uid, entry]) => [uid, entry.copy()]));
+    return { store: this.store.snapshot(), ownership, serial: this.#serial };
   }
 
   /**
    * Simulates an etcd restore. Resource versions continue from the copy, watches close, and the controllers reconcile
    * every object. A watch from a later version receives nothing until that version is reached. Containers keep running.
    */
-  putBack({ store, ownership, serial }: ApiCopy): void {
+  restore({ store, ownership, serial }: ApiServerSnapshot): void {
     this.#serial = Math.max(this.#serial, serial);
     for (const { definition } of this.registry.all())
       if (definition !== undefined) this.registry.unregister(definition);
     for (const { object } of store.objects)
       if (object.kind === 'CustomResourceDefinition') this.registry.register(object);
     this.#ownership.clear();
-    for (const [uid, each] of ownership) this.#ownership.set(uid, each.copy());
-    this.store.putBack(store);
-    this.store.tellAll();
+    for (const [uid, entry] of ownership) this.#ownership.set(uid, entry.copy());
+    this.store.restoreSnapshot(store);
+    this.store.replayAllObjects();
   }
 
   get(type: ResourceType, ref: ObjectRef): KubeObject {
     const object = this.find(type, ref);
-    if (object === undefined) throw notFound(resourceName(type), ref.name);
+    if (object === undefined) throw notFoundError(qualifiedResourceName(type), ref.name);
     return object;
   }
 
   find(type: ResourceType, ref: ObjectRef): KubeObject | undefined {
     const { type: served } = this.registry.find(type);
-    return this.store.get(served, keyFor(served, ref));
+    return this.store.get(served, storageKeyFor(served, ref));
   }
 
-  list(type: ResourceType, options: PageOptions = {}): KubeList {
-    return pageOf(this.store, this.registry.find(type).type, options);
+  list(type: ResourceType, options: ListPageOptions = {}): KubeList {
+    return listObjectsPage(this.store, this.registry.find(type).type, options);
   }
 
-  create(type: ResourceType, input: KubeObject, write: Write = {}): KubeObject {
-    return this.#create(this.registry.find(type), copyOf(input), write);
+  create(type: ResourceType, input: KubeObject, write: SandboxWriteOptions = {}): KubeObject {
+    return this.#create(this.registry.find(type), cloneJson(input), write);
   }
 
   /** Changes what is there by `change`; a result that is the same object, or equal, writes nothing. */
-  update(type: ResourceType, ref: ObjectRef, change: (live: KubeObject) => KubeObject, write: Write = {}): KubeObject {
+  update(
+    type: ResourceType,
+    ref: ObjectRef,
+    change: (live: KubeObject) => KubeObject,
+    write: SandboxWriteOptions = {},
+  ): KubeObject {
     const served = this.registry.find(type);
     const live = this.get(type, ref);
     return this.#update(served, live, change(live), write);
   }
 
-  replace(type: ResourceType, input: KubeObject, write: Write = {}): KubeObject {
+  replace(type: ResourceType, input: KubeObject, write: SandboxWriteOptions = {}): KubeObject {
     const served = this.registry.find(type);
-    checkType(type, input);
-    const live = this.find(type, refIn(type, input));
+    assertTypeMatches(type, input);
+    const live = this.find(type, objectRefOf(type, input));
     if (live === undefined) {
       if (served.isCreatedByPut && input.metadata.uid === undefined) return this.create(type, input, write);
-      throw notFound(resourceName(type), input.metadata.name);
+      throw notFoundError(qualifiedResourceName(type), input.metadata.name);
     }
     const { uid, resourceVersion } = input.metadata;
-    if (uid !== undefined && uid !== live.metadata.uid) throw uidConflict(type, live, uid);
-    checkHasVersion(served, input);
-    checkVersion(type, live, resourceVersion);
-    return this.#update(served, live, copyOf(input), write);
+    if (uid !== undefined && uid !== live.metadata.uid) throw uidConflictError(type, live, uid);
+    assertHasResourceVersion(served, input);
+    assertResourceVersionMatches(type, live, resourceVersion);
+    return this.#update(served, live, cloneJson(input), write);
   }
 
-  mergePatch(type: ResourceType, ref: ObjectRef, patch: object, write: Write = {}): KubeObject {
-    return this.patch(type, ref, (live) => mergePatch(live, copyOf(patch)), write);
+  mergePatch(type: ResourceType, ref: ObjectRef, patch: object, write: SandboxWriteOptions = {}): KubeObject {
+    return this.patch(type, ref, (live) => mergePatch(live, cloneJson(patch)), write);
   }
 
   /** Any patch: `change` makes the next state of the object from what it is, and shares with both or neither. */
-  patch(type: ResourceType, ref: ObjectRef, change: (live: KubeObject) => unknown, write: Write = {}): KubeObject {
+  patch(
+    type: ResourceType,
+    ref: ObjectRef,
+    change: (live: KubeObject) => unknown,
+    write: SandboxWriteOptions = {},
+  ): KubeObject {
     const live = this.get(type, ref);
     const patched = change(live) as KubeObject;
     try {
-      if (!isRecord(patched) || !isRecord(patched.metadata)) throw badRequest('a patch may not remove the metadata');
-      checkSameObject(type, live, patched);
+      if (!isRecord(patched) || !isRecord(patched.metadata))
+        throw badRequestError('a patch may not remove the metadata');
+      assertIdentityUnchanged(type, live, patched);
       return this.#update(this.registry.find(type), live, patched, write);
     } catch (error) {
-      throw error instanceof Unreadable ? invalidPatch(patched, error) : error;
+      throw error instanceof DecodeError ? invalidPatchError(patched, error) : error;
     }
   }
 
   /** Server-side apply. `ref` is given where `input` need not say its namespace. */
-  apply(type: ResourceType, input: KubeObject, write: Write = {}, ref: ObjectRef = refIn(type, input)): KubeObject {
+  apply(
+    type: ResourceType,
+    input: KubeObject,
+    write: SandboxWriteOptions = {},
+    ref: ObjectRef = objectRefOf(type, input),
+  ): KubeObject {
     const served = this.registry.find(type);
-    checkType(type, input);
+    assertTypeMatches(type, input);
     const live = this.find(type, ref);
-    checkTyped(type, input, served.topology, shapeOf(served));
+    validateApplyConfigTypes(type, input, served.topology, structuralSchemaOf(served));
     const writer = writerOf(type, write, 'Apply');
-    const config = configFor(copyOf(input), served.hasStatus, writer.subresource);
+    const config = toApplyConfiguration(cloneJson(input), served.hasStatus, writer.subresource);
     const { uid, resourceVersion } = input.metadata;
     if (live === undefined) {
-      if (writer.subresource !== undefined) throw notFound(resourceName(type), ref.name);
+      if (writer.subresource !== undefined) throw notFoundError(qualifiedResourceName(type), ref.name);
       if (uid !== undefined) {
-        const why = `uid mismatch: the provided object specified uid ${uid}, and no existing object was found`;
-        throw conflict(resourceName(type), ref.name, why);
+        const detail = `uid mismatch: the provided object specified uid ${uid}, and no existing object was found`;
+        throw conflictError(qualifiedResourceName(type), ref.name, detail);
       }
       const metadata = { ...recordAt(config, 'metadata'), ...ref };
-      const fresh = { apiVersion: input.apiVersion, kind: input.kind, ...config, metadata };
-      return this.#create(served, fresh, write, config);
+      const newObject = { apiVersion: input.apiVersion, kind: input.kind, ...config, metadata };
+      return this.#create(served, newObject, write, config);
     }
-    checkVersion(type, live, resourceVersion);
-    if (uid !== undefined && uid !== live.metadata.uid) throw immutable(type, live, 'uid', uid);
-    const ownership = this.#ownershipOf(served, live).copy();
-    ownership.begin(writer.apiVersion, served.blank, live, timestamp(this.clock.now()));
+    assertResourceVersionMatches(type, live, resourceVersion);
+    if (uid !== undefined && uid !== live.metadata.uid) throw immutableMetadataError(type, live, 'uid', uid);
+    const ownership = this.#getOwnership(served, live).copy();
+    ownership.initializeForFirstApply(writer.apiVersion, served.emptyObject, live, formatTimestamp(this.clock.now()));
     const merged = ownership.merge(live, config, writer, write.force !== false);
     return this.#update(served, live, merged, write, { config, ownership });
   }
@@ -218,183 +248,203 @@ export class SandboxApi {
   delete(type: ResourceType, ref: ObjectRef, options: DeleteOptions & { graceSeconds?: number } = {}): void {
     const served = this.registry.find(type);
     const live = this.get(type, ref);
-    const marked = deletionOf(served.type, live, options, this.clock.now());
+    const marked = markForDeletion(served.type, live, options, this.clock.now());
     if (marked === undefined) this.#remove(served, live);
-    else if (!isSame(live, marked)) this.store.put(served.type, share(live, marked));
+    else if (!isJsonEqual(live, marked)) this.store.put(served.type, shareUnchanged(live, marked));
   }
 
   /** Five characters that no other generated name has. */
-  suffix(): string {
-    let rest = (++this.#serial * 9_973_397) % ALPHABET.length ** 5;
+  generateNameSuffix(): string {
+    let rest = (++this.#serial * 9_973_397) % NAME_SUFFIX_ALPHABET.length ** 5;
     let text = '';
     for (let i = 0; i < 5; i++) {
-      text += ALPHABET.charAt(rest % ALPHABET.length);
-      rest = Math.floor(rest / ALPHABET.length);
+      text += NAME_SUFFIX_ALPHABET.charAt(rest % NAME_SUFFIX_ALPHABET.length);
+      rest = Math.floor(rest / NAME_SUFFIX_ALPHABET.length);
     }
     return text;
   }
 
   /** `config` is what an apply sets. */
-  #create(served: Served, given: KubeObject, write: Write, config?: JsonObject): KubeObject {
+  #create(served: ServedResourceType, input: KubeObject, write: SandboxWriteOptions, config?: JsonObject): KubeObject {
     const { type } = served;
-    checkType(type, given);
-    const object = readObject(served, given, undefined, write);
+    assertTypeMatches(type, input);
+    const object = decodeRequestObject(served, input, undefined, write);
     const { generateName, ...meta } = object.metadata as KubeObject['metadata'] & { generateName?: string };
     const isNamed = Boolean(meta.name) || !generateName;
-    const name = isNamed ? meta.name : generateName + this.suffix();
+    const name = isNamed ? meta.name : generateName + this.generateNameSuffix();
     this.#checkNamespace(type, name, meta.namespace);
     // An apply that creates is let in: the real server looks at the verb.
-    if (served.custom && config === undefined && this.#isEnding(type)) throw definitionTerminating();
+    if (served.custom && config === undefined && this.#isCrdTerminating(type)) throw crdTerminatingError();
     if (meta.resourceVersion && config === undefined) {
-      throw failure('resourceVersion should not be set on objects to be created');
+      throw internalServerError('resourceVersion should not be set on objects to be created');
     }
-    if (!name) throw invalid(type, '', 'metadata.name', 'Required value: name or generateName is required');
-    for (const gate of this.gates) gate(type, name);
+    if (!name) throw invalidFieldError(type, '', 'metadata.name', 'Required value: name or generateName is required');
+    for (const hook of this.admissionHooks) hook(type, name);
     const { deletionTimestamp, deletionGracePeriodSeconds, managedFields, generation, resourceVersion, ...rest } = meta;
     object.metadata = {
       ...rest,
       name,
       ...(generateName === undefined ? {} : { generateName }),
       uid: `00000000-0000-4000-8000-${(++this.#serial).toString(16).padStart(12, '0')}`,
-      creationTimestamp: timestamp(this.clock.now()),
+      creationTimestamp: formatTimestamp(this.clock.now()),
       ...(served.hasGeneration ? { generation: 1 } : {}),
     };
     if (served.hasStatus) delete object['status'];
-    const typed = served.custom
-      ? checkedCustom(served, object, undefined, undefined, write)
-      : withDefaults(type, object);
-    const whole = served.custom ? typed : admitCreation(this.store, type, typed, () => ++this.#serial);
+    const defaulted = served.custom
+      ? validateDecodedCustomResource(served, object, undefined, undefined, write)
+      : withServerDefaults(type, object);
+    const admitted = served.custom ? defaulted : admitCreate(this.store, type, defaulted, () => ++this.#serial);
     if (!served.custom) {
-      validate(type, whole);
-      refuseUnsupported(type, whole);
-      if (type.kind === 'CustomResourceDefinition') checkSchemas(whole);
+      validateBuiltInObject(type, admitted);
+      rejectUnsupportedFeatures(type, admitted);
+      if (type.kind === 'CustomResourceDefinition') assertCrdSchemasSupported(admitted);
     }
-    const taken = this.store.get(type, keyFor(type, { ...meta, name }));
-    if (taken !== undefined) {
-      throw alreadyExists(resourceName(type), name, taken.metadata.deletionTimestamp !== undefined);
+    const existing = this.store.get(type, storageKeyFor(type, { ...meta, name }));
+    if (existing !== undefined) {
+      throw alreadyExistsError(qualifiedResourceName(type), name, existing.metadata.deletionTimestamp !== undefined);
     }
-    const ownership = new Ownership(served.topology);
+    const ownership = new ManagedFieldsTracker(served.topology);
     const writer = writerOf(type, write, config === undefined ? 'Update' : 'Apply');
-    const time = timestamp(this.clock.now());
+    const time = formatTimestamp(this.clock.now());
     // What a status is by default is nobody's.
-    const set = served.hasStatus ? withStatus(typed, served.blank['status']) : typed;
-    if (config === undefined) ownership.updated(writer, served.blank, set, time);
-    else ownership.applied(writer, config, served.blank, set, time);
-    const next = withOwners(whole, ownership);
-    if (write.dryRun === true) return freeze(next);
+    const ownedFields = served.hasStatus ? withStatus(defaulted, served.emptyObject['status']) : defaulted;
+    if (config === undefined) ownership.recordUpdate(writer, served.emptyObject, ownedFields, time);
+    else ownership.recordApply(writer, config, served.emptyObject, ownedFields, time);
+    const next = withManagedFields(admitted, ownership);
+    if (write.dryRun === true) return deepFreeze(next);
     const stored = this.store.put(type, next);
     this.#ownership.set(stored.metadata.uid ?? '', ownership);
     if (type.kind === 'CustomResourceDefinition') this.registry.register(stored);
     return stored;
   }
 
-  #update(served: Served, live: KubeObject, candidate: KubeObject, write: Write, applied?: Applied): KubeObject {
+  #update(
+    served: ServedResourceType,
+    live: KubeObject,
+    candidate: KubeObject,
+    write: SandboxWriteOptions,
+    applied?: AppliedConfig,
+  ): KubeObject {
     const { type } = served;
     const status = write.subresource === 'status' ? write.subresource : undefined;
-    if (status !== undefined && !served.hasStatus) throw notServed();
+    if (status !== undefined && !served.hasStatus) throw resourceNotServedError();
     if (candidate === live && applied === undefined) return live;
-    let next = share(live, readObject(served, candidate, live, { ...write, isApplied: applied !== undefined }));
-    next = { ...next, apiVersion: live.apiVersion, kind: live.kind, metadata: metadataFor(live, next) };
-    if (served.custom) next = checkedCustom(served, share(live, next), live, status, write);
+    let next = shareUnchanged(
+      live,
+      decodeRequestObject(served, candidate, live, { ...write, isApplied: applied !== undefined }),
+    );
+    next = { ...next, apiVersion: live.apiVersion, kind: live.kind, metadata: mergeWritableMetadata(live, next) };
+    if (served.custom) next = validateDecodedCustomResource(served, shareUnchanged(live, next), live, status, write);
     else if (status !== undefined) next = withStatus(live, next['status']);
     else {
       if (served.hasStatus) next = withStatus(next, live['status']);
       next = admitUpdate(type, live, next);
     }
-    next = share(live, next);
-    if (next !== live && status === undefined) this.#check(served, live, next);
-    const ownership = applied?.ownership ?? this.#ownershipFor(served, live, candidate, write);
+    next = shareUnchanged(live, next);
+    if (next !== live && status === undefined) this.#validateChange(served, live, next);
+    const ownership = applied?.ownership ?? this.#ownershipBeforeUpdate(served, live, candidate, write);
     const writer = writerOf(type, write, applied === undefined ? 'Update' : 'Apply');
-    const time = timestamp(this.clock.now());
-    if (applied !== undefined) ownership.applied(writer, applied.config, live, next, time, candidate !== live);
-    else if (!ownership.isEmpty) ownership.updated(writer, live, next, time);
-    if (served.hasGeneration && status === undefined && hasNewSpec(served, live, next)) {
+    const time = formatTimestamp(this.clock.now());
+    if (applied !== undefined) ownership.recordApply(writer, applied.config, live, next, time, candidate !== live);
+    else if (!ownership.isEmpty) ownership.recordUpdate(writer, live, next, time);
+    if (served.hasGeneration && status === undefined && shouldIncrementGeneration(served, live, next)) {
       next = { ...next, metadata: { ...next.metadata, generation: (live.metadata.generation ?? 0) + 1 } };
     }
-    next = withOwners(next, ownership);
-    if (next === live || (applied !== undefined && isSameButTimes(live, next))) return live;
-    if (write.dryRun === true) return freeze(next);
+    next = withManagedFields(next, ownership);
+    if (next === live || (applied !== undefined && isEqualIgnoringManagedFieldsTimes(live, next))) return live;
+    if (write.dryRun === true) return deepFreeze(next);
     this.#ownership.set(live.metadata.uid ?? '', ownership);
-    if (isGone(next)) {
+    if (canRemoveFromStorage(next)) {
       // Whoever watches sees it go as it was.
       this.#remove(served, live);
-      return freeze(next);
+      return deepFreeze(next);
     }
     next = this.store.put(type, next);
     if (type.kind === 'CustomResourceDefinition') this.registry.register(next);
     return next;
   }
 
-  #check({ type, custom }: Served, live: KubeObject, next: KubeObject): void {
-    checkNewFinalizers(type, live, next);
+  #validateChange({ type, custom }: ServedResourceType, live: KubeObject, next: KubeObject): void {
+    rejectFinalizersAddedDuringDeletion(type, live, next);
     if (custom) return;
-    validateUpdate(type, live, next, (name) => this.store.get(Builtin.StorageClass, `/${name}`));
-    validate(type, next, live);
-    refuseUnsupported(type, next);
-    if (type.kind === 'CustomResourceDefinition') checkSchemas(next);
+    validateBuiltInUpdate(type, live, next, (name) => this.store.get(Builtin.StorageClass, `/${name}`));
+    validateBuiltInObject(type, next, live);
+    rejectUnsupportedFeatures(type, next);
+    if (type.kind === 'CustomResourceDefinition') assertCrdSchemasSupported(next);
   }
 
   #checkNamespace(type: ResourceType, name: string, namespace: string | undefined): void {
     if (!type.namespaced) {
-      if (namespace !== undefined) throw badRequest(`${type.kind} is not namespaced`);
+      if (namespace !== undefined) throw badRequestError(`${type.kind} is not namespaced`);
       return;
     }
-    if (!namespace) throw badRequest(`an empty namespace may not be set when a ${type.kind} is created`);
-    const found = this.store.get(Builtin.Namespace, `/${namespace}`);
-    if (found === undefined) throw notFound('namespaces', namespace);
-    if (found.metadata.deletionTimestamp !== undefined) throw terminating(resourceName(type), name, namespace);
+    if (!namespace) throw badRequestError(`an empty namespace may not be set when a ${type.kind} is created`);
+    const namespaceObject = this.store.get(Builtin.Namespace, `/${namespace}`);
+    if (namespaceObject === undefined) throw notFoundError('namespaces', namespace);
+    if (namespaceObject.metadata.deletionTimestamp !== undefined)
+      throw namespaceTerminatingError(qualifiedResourceName(type), name, namespace);
   }
 
   /** Its CustomResourceDefinition is being deleted. */
-  #isEnding(type: ResourceType): boolean {
-    const definition = this.store.get(Builtin.CustomResourceDefinition, `/${resourceName(type)}`);
+  #isCrdTerminating(type: ResourceType): boolean {
+    const definition = this.store.get(Builtin.CustomResourceDefinition, `/${qualifiedResourceName(type)}`);
     return definition?.metadata.deletionTimestamp !== undefined;
   }
 
-  #remove({ type }: Served, object: KubeObject): void {
+  #remove({ type }: ServedResourceType, object: KubeObject): void {
     this.store.remove(type, object);
     this.#ownership.delete(object.metadata.uid ?? '');
     if (type.kind === 'CustomResourceDefinition') this.registry.unregister(object);
   }
 
-  #ownershipOf(served: Served, object: KubeObject): Ownership {
+  #getOwnership(served: ServedResourceType, object: KubeObject): ManagedFieldsTracker {
     const uid = object.metadata.uid ?? '';
     let ownership = this.#ownership.get(uid);
-    if (ownership === undefined) this.#ownership.set(uid, (ownership = new Ownership(served.topology)));
+    if (ownership === undefined) this.#ownership.set(uid, (ownership = new ManagedFieldsTracker(served.topology)));
     return ownership;
   }
 
   /** Who owns what before an update, or what it says of that. A dry run leaves it as it is. */
-  #ownershipFor(served: Served, live: KubeObject, candidate: KubeObject, write: Write): Ownership {
-    const known = this.#ownershipOf(served, live);
+  #ownershipBeforeUpdate(
+    served: ServedResourceType,
+    live: KubeObject,
+    candidate: KubeObject,
+    write: SandboxWriteOptions,
+  ): ManagedFieldsTracker {
+    const current = this.#getOwnership(served, live);
     const { managedFields } = candidate.metadata;
-    const isGiven = Array.isArray(managedFields) && !isSame(live.metadata.managedFields, managedFields);
-    if (!isGiven) return write.dryRun === true ? known.copy() : known;
-    const given = new Ownership(served.topology);
-    if (!isReset(managedFields)) given.set(managedFields);
-    return given;
+    const hasNewManagedFields =
+      Array.isArray(managedFields) && !isJsonEqual(live.metadata.managedFields, managedFields);
+    if (!hasNewManagedFields) return write.dryRun === true ? current.copy() : current;
+    const supplied = new ManagedFieldsTracker(served.topology);
+    if (!isManagedFieldsReset(managedFields)) supplied.setEntries(managedFields);
+    return supplied;
   }
 }
 
-const ALPHABET = 'bcdfghjklmnpqrstvwxz2456789';
+const NAME_SUFFIX_ALPHABET = 'bcdfghjklmnpqrstvwxz2456789';
 
 function writerOf(
   type: ResourceType,
-  { manager = 'sandbox', subresource }: Write,
-  operation: Writer['operation'],
-): Writer {
+  { manager = 'sandbox', subresource }: SandboxWriteOptions,
+  operation: FieldManager['operation'],
+): FieldManager {
   const apiVersion = apiVersionOf(type);
   return { manager, operation, apiVersion, ...(subresource === undefined ? {} : { subresource }) };
 }
 
 /** Of a built-in kind only where the shapes are known. */
-function shapeOf({ definition, type, shape }: Served): Parameters<typeof checkTyped>[3] {
-  return definition === undefined ? shape : schemaFor(definition, type.version).root;
+function structuralSchemaOf({
+  definition,
+  type,
+  shape,
+}: ServedResourceType): Parameters<typeof validateApplyConfigTypes>[3] {
+  return definition === undefined ? shape : getCompiledCrdSchema(definition, type.version).root;
 }
 
-function withOwners(object: KubeObject, { entries }: Ownership): KubeObject {
+function withManagedFields(object: KubeObject, { entries }: ManagedFieldsTracker): KubeObject {
   const { managedFields, ...rest } = object.metadata;
   if (entries.length === 0) return managedFields === undefined ? object : { ...object, metadata: rest };
-  if (managedFields === entries || isSame(managedFields, entries)) return object;
+  if (managedFields === entries || isJsonEqual(managedFields, entries)) return object;
   return { ...object, metadata: { ...rest, managedFields: entries as unknown[] } };
 }

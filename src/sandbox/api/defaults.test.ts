@@ -1,45 +1,48 @@
 import { expect, it } from 'vitest';
 import { Builtin } from '../../kube/object.ts';
 import { recordAt } from '../json.ts';
-import { deployment, job, object, statefulSet, testApi } from '../test-world.ts';
-import { withDefaults } from './defaults.ts';
+import { buildDeployment, buildJob, buildObject, buildStatefulSet, createTestApi } from '../test-world.ts';
+import { withServerDefaults } from './defaults.ts';
 
 it('fills in what the real server fills in', () => {
-  const { api } = testApi();
-  const service = api.create(Builtin.Service, object(Builtin.Service, 'a', { spec: { ports: [{ port: 80 }] } }));
+  const { api } = createTestApi();
+  const service = api.create(Builtin.Service, buildObject(Builtin.Service, 'a', { spec: { ports: [{ port: 80 }] } }));
   expect(service['spec']).toMatchObject({
     type: 'ClusterIP',
     sessionAffinity: 'None',
     clusterIP: expect.stringMatching(/^10\.96\./),
     ports: [{ port: 80, protocol: 'TCP', targetPort: 80 }],
   });
-  const headless = api.create(Builtin.Service, object(Builtin.Service, 'b', { spec: { clusterIP: 'None' } }));
+  const headless = api.create(Builtin.Service, buildObject(Builtin.Service, 'b', { spec: { clusterIP: 'None' } }));
   expect(headless['spec']).toMatchObject({ clusterIP: 'None', clusterIPs: ['None'] });
-  expect(api.create(Builtin.Deployment, deployment('a'))['spec']).toMatchObject({
+  expect(api.create(Builtin.Deployment, buildDeployment('a'))['spec']).toMatchObject({
     progressDeadlineSeconds: 600,
     revisionHistoryLimit: 10,
     strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: '25%', maxUnavailable: '25%' } },
   });
-  expect(api.create(Builtin.StatefulSet, statefulSet('a'))['spec']).toMatchObject({
+  expect(api.create(Builtin.StatefulSet, buildStatefulSet('a'))['spec']).toMatchObject({
     podManagementPolicy: 'OrderedReady',
     updateStrategy: { type: 'RollingUpdate', rollingUpdate: { partition: 0 } },
     volumeClaimTemplates: [{ spec: { volumeMode: 'Filesystem' } }],
   });
-  const made = api.create(Builtin.Job, job('a'));
-  expect(made['spec']).toMatchObject({
+  const created = api.create(Builtin.Job, buildJob('a'));
+  expect(created['spec']).toMatchObject({
     backoffLimit: 6,
     completions: 1,
     parallelism: 1,
-    selector: { matchLabels: { 'batch.kubernetes.io/controller-uid': made.metadata.uid } },
-    template: { metadata: { labels: { app: 'a', 'job-name': 'a', 'controller-uid': made.metadata.uid } } },
+    selector: { matchLabels: { 'batch.kubernetes.io/controller-uid': created.metadata.uid } },
+    template: { metadata: { labels: { app: 'a', 'job-name': 'a', 'controller-uid': created.metadata.uid } } },
   });
 });
 
 it('folds stringData into data', () => {
-  const { api } = testApi();
-  const made = api.create(Builtin.Secret, object(Builtin.Secret, 'a', { data: { a: 'eA==' }, stringData: { b: 'y' } }));
-  expect(made).toMatchObject({ type: 'Opaque', data: { a: 'eA==', b: 'eQ==' } });
-  expect(made).not.toHaveProperty('stringData');
+  const { api } = createTestApi();
+  const created = api.create(
+    Builtin.Secret,
+    buildObject(Builtin.Secret, 'a', { data: { a: 'eA==' }, stringData: { b: 'y' } }),
+  );
+  expect(created).toMatchObject({ type: 'Opaque', data: { a: 'eA==', b: 'eQ==' } });
+  expect(created).not.toHaveProperty('stringData');
 });
 
 it('fills in Pod templates: policies, probes, volume modes and requests', () => {
@@ -58,7 +61,7 @@ it('fills in Pod templates: policies, probes, volume modes and requests', () => 
     { name: 's', secret: { secretName: 's' } },
     { name: 'c', configMap: { name: 'c', defaultMode: 256 } },
   ];
-  const { spec } = withDefaults(Builtin.Pod, object(Builtin.Pod, 'a', { spec: { containers, volumes } }));
+  const { spec } = withServerDefaults(Builtin.Pod, buildObject(Builtin.Pod, 'a', { spec: { containers, volumes } }));
   expect(spec).toMatchObject({
     restartPolicy: 'Always',
     dnsPolicy: 'ClusterFirst',
@@ -82,13 +85,13 @@ it('fills in Pod templates: policies, probes, volume modes and requests', () => 
 });
 
 it('changes nothing the second time', () => {
-  const { api } = testApi();
-  for (const made of [
-    api.create(Builtin.Deployment, deployment('a')),
-    api.create(Builtin.StatefulSet, statefulSet('a')),
-    api.create(Builtin.Job, job('a')),
+  const { api } = createTestApi();
+  for (const created of [
+    api.create(Builtin.Deployment, buildDeployment('a')),
+    api.create(Builtin.StatefulSet, buildStatefulSet('a')),
+    api.create(Builtin.Job, buildJob('a')),
   ]) {
-    expect(withDefaults(Builtin[made.kind as 'Job'], made)).toBe(made);
-    expect(recordAt(made, 'spec')['replicas'] ?? recordAt(made, 'spec')['completions']).toBeGreaterThan(0);
+    expect(withServerDefaults(Builtin[created.kind as 'Job'], created)).toBe(created);
+    expect(recordAt(created, 'spec')['replicas'] ?? recordAt(created, 'spec')['completions']).toBeGreaterThan(0);
   }
 });

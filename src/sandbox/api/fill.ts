@@ -3,16 +3,20 @@
 import { isRecord, type JsonObject } from '../json.ts';
 
 /** `record` with the missing fields of `missing`; itself when none is. */
-export function fill(record: JsonObject, missing: JsonObject): JsonObject {
+export function fillMissingFields(record: JsonObject, defaults: JsonObject): JsonObject {
   let filled: JsonObject | undefined;
-  for (const key in missing) {
-    if (record[key] === undefined) (filled ??= { ...record })[key] = missing[key];
+  for (const key in defaults) {
+    if (record[key] === undefined) (filled ??= { ...record })[key] = defaults[key];
   }
   return filled ?? record;
 }
 
 /** `record` with `field` changed by `change`, if it is there. */
-export function within(record: JsonObject, field: string, change: (value: JsonObject) => JsonObject): JsonObject {
+export function updateRecordField(
+  record: JsonObject,
+  field: string,
+  change: (value: JsonObject) => JsonObject,
+): JsonObject {
   const value = record[field];
   if (!isRecord(value)) return record;
   const changed = change(value);
@@ -20,7 +24,11 @@ export function within(record: JsonObject, field: string, change: (value: JsonOb
 }
 
 /** The same for each record of a list. */
-export function each(record: JsonObject, field: string, change: (item: JsonObject) => JsonObject): JsonObject {
+export function updateListItems(
+  record: JsonObject,
+  field: string,
+  change: (item: JsonObject) => JsonObject,
+): JsonObject {
   const list = record[field];
   if (!Array.isArray(list)) return record;
   const changed = list.map((item: unknown) => (isRecord(item) ? change(item) : item));

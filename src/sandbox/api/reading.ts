@@ -1,11 +1,11 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { notServed, Unreadable } from '../refusal.ts';
-import { checkCustom, type FieldValidation, readCustom } from '../schema/custom.ts';
-import { readBuiltIn } from '../store/built-in.ts';
-import type { Served } from '../store/registry.ts';
+import { resourceNotServedError, DecodeError } from '../refusal.ts';
+import { validateCustomResource, type FieldValidation, decodeCustomResource } from '../schema/custom.ts';
+import { decodeBuiltInObject } from '../store/built-in.ts';
+import type { ServedResourceType } from '../store/registry.ts';
 
 /** How a write wants to be told of what is doubtful. */
-export interface Reading {
+export interface RequestDecodeOptions {
   /** What becomes of a field that the type does not have; by default it is dropped with a warning. */
   readonly fieldValidation?: FieldValidation | undefined;
   /** Told what is well-formed and yet doubtful, in a sentence each. */
@@ -18,37 +18,37 @@ export interface Reading {
  * An object as the server makes it of what a client sent: unknown fields dropped, and of custom resources the defaults
  * filled in. `Unreadable` where that cannot be. Built-in kinds whose shapes are not known are taken as they are.
  */
-export function readObject(
-  { type, definition, shape }: Served,
+export function decodeRequestObject(
+  { type, definition, shape }: ServedResourceType,
   object: KubeObject,
   old: KubeObject | undefined,
-  { fieldValidation = 'Warn', warn = ignore, isApplied = false }: Reading,
+  { fieldValidation = 'Warn', warn = ignore, isApplied = false }: RequestDecodeOptions,
 ): KubeObject {
   if (definition !== undefined) {
-    const read = readCustom(definition, type, object, old, fieldValidation, isApplied);
-    read.warnings.forEach(warn);
-    return read.object;
+    const decoded = decodeCustomResource(definition, type, object, old, fieldValidation, isApplied);
+    decoded.warnings.forEach(warn);
+    return decoded.object;
   }
   if (shape === undefined) return object;
-  const read = readBuiltIn(type, object, old, shape);
-  const told = read.unknown.map((path) => `unknown field "${path}"`);
-  if (fieldValidation === 'Strict' && told.length > 0) {
-    throw new Unreadable(type, `strict decoding error: ${told.join(', ')}`);
+  const decoded = decodeBuiltInObject(type, object, old, shape);
+  const warnings = decoded.unknownFields.map((path) => `unknown field "${path}"`);
+  if (fieldValidation === 'Strict' && warnings.length > 0) {
+    throw new DecodeError(type, `strict decoding error: ${warnings.join(', ')}`);
   }
-  if (fieldValidation === 'Warn') told.forEach(warn);
-  return read.object;
+  if (fieldValidation === 'Warn') warnings.forEach(warn);
+  return decoded.object;
 }
 
 /** A custom resource that was read, without what the write has no say in; `Invalid` where it breaks the schema. */
-export function checkedCustom(
-  { type, definition }: Served,
-  read: KubeObject,
+export function validateDecodedCustomResource(
+  { type, definition }: ServedResourceType,
+  decoded: KubeObject,
   old: KubeObject | undefined,
   subresource: 'status' | undefined,
-  { warn = ignore }: Reading,
+  { warn = ignore }: RequestDecodeOptions,
 ): KubeObject {
-  if (definition === undefined) throw notServed();
-  const checked = checkCustom(definition, type, read, old, subresource);
+  if (definition === undefined) throw resourceNotServedError();
+  const checked = validateCustomResource(definition, type, decoded, old, subresource);
   checked.warnings.forEach(warn);
   return checked.object;
 }

@@ -1,89 +1,94 @@
-import { isSame as isAlike } from '../../kube/difference.ts';
+import { isSemanticallyEqual as isSemanticallyEqual } from '../../kube/difference.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
-import { quantityValue } from '../../kube/quantity.ts';
-import { isSame, type JsonObject, recordAt, recordsAt } from '../json.ts';
-import { forbidden, invalid } from '../refusal.ts';
-import { type FieldError, refusalOf } from '../schema/field-error.ts';
-import { checkBuiltInMetadata, labelNameFaults } from '../schema/metadata.ts';
-import { hasLabels } from '../store/selector.ts';
+import { parseQuantity } from '../../kube/quantity.ts';
+import { isJsonEqual, type JsonObject, recordAt, recordsAt } from '../json.ts';
+import { forbiddenError, invalidFieldError } from '../refusal.ts';
+import { type FieldError, fieldErrorsToApiError } from '../schema/field-error.ts';
+import { validateBuiltInMetadata, validateDnsLabelName } from '../schema/metadata.ts';
+import { matchesLabelSelector } from '../store/selector.ts';
 
 /**
  * Refuses what the API server would refuse of the parts the operator can get wrong; not the whole of its validation.
  * `old` is absent for a new object.
  */
-export function validate(type: ResourceType, object: KubeObject, old?: KubeObject): void {
+export function validateBuiltInObject(type: ResourceType, object: KubeObject, old?: KubeObject): void {
   const { name } = object.metadata;
-  const refuse = (field: string, message: string): never => {
-    throw invalid(type, name, field, message);
+  const reject = (field: string, message: string): never => {
+    throw invalidFieldError(type, name, field, message);
   };
-  const wrong =
-    old === undefined ? newMetadataFaults(type, object) : checkBuiltInMetadata(object.metadata, old.metadata);
-  if (wrong.length > 0) throw refusalOf(type, name, wrong);
+  const metadataErrors =
+    old === undefined ? newObjectMetadataErrors(type, object) : validateBuiltInMetadata(object.metadata, old.metadata);
+  if (metadataErrors.length > 0) throw fieldErrorsToApiError(type, name, metadataErrors);
   const spec = recordAt(object, 'spec');
-  if (WORKLOADS.has(type.kind)) {
+  if (WORKLOAD_KINDS.has(type.kind)) {
     const template = recordAt(spec, 'template');
-    if (spec['selector'] === undefined) refuse('spec.selector', 'Required value');
-    if (!hasLabels({ metadata: template['metadata'] ?? {} } as KubeObject, spec['selector'])) {
+    if (spec['selector'] === undefined) reject('spec.selector', 'Required value');
+    if (!matchesLabelSelector({ metadata: template['metadata'] ?? {} } as KubeObject, spec['selector'])) {
       const labels = JSON.stringify(recordAt(template, 'metadata')['labels'] ?? {});
-      refuse(
+      reject(
         'spec.template.metadata.labels',
         `Invalid value: ${labels}: \`selector\` does not match template \`labels\``,
       );
     }
     const policy = recordAt(template, 'spec')['restartPolicy'];
     if (policy !== 'Always') {
-      refuse('spec.template.spec.restartPolicy', `Unsupported value: "${String(policy)}": supported values: "Always"`);
+      reject('spec.template.spec.restartPolicy', `Unsupported value: "${String(policy)}": supported values: "Always"`);
     }
   }
-  if (type.kind === 'DaemonSet') validateRollout(recordAt(spec, 'updateStrategy'), refuse);
+  if (type.kind === 'DaemonSet') validateUpdateStrategy(recordAt(spec, 'updateStrategy'), reject);
   if (type.kind === 'Job' && recordAt(spec, 'template', 'spec')['restartPolicy'] === 'Always') {
-    refuse('spec.template.spec.restartPolicy', 'Required value: valid values: "OnFailure", "Never"');
+    reject('spec.template.spec.restartPolicy', 'Required value: valid values: "OnFailure", "Never"');
   }
-  if (type.kind === 'Secret' || type.kind === 'ConfigMap') validateKeys(object, refuse);
+  if (type.kind === 'Secret' || type.kind === 'ConfigMap') validateKeys(object, reject);
   if (type.kind === 'Lease' && Number(spec['leaseDurationSeconds'] ?? 1) <= 0) {
-    refuse(
+    reject(
       'spec.leaseDurationSeconds',
       `Invalid value: ${String(spec['leaseDurationSeconds'])}: must be greater than 0`,
     );
   }
-  if (type.kind === 'Pod') validatePod(spec, 'spec', refuse);
+  if (type.kind === 'Pod') validatePod(spec, 'spec', reject);
   else if (spec['template'] !== undefined && type.group !== 'apiextensions.k8s.io') {
-    if (WORKLOADS.has(type.kind) || type.kind === 'Job') {
+    if (WORKLOAD_KINDS.has(type.kind) || type.kind === 'Job') {
       const claims = recordsAt(spec, 'volumeClaimTemplates').map(({ metadata }) => recordAt(metadata)['name']);
-      validatePod(recordAt(spec, 'template', 'spec'), 'spec.template.spec', refuse, claims);
+      validatePod(recordAt(spec, 'template', 'spec'), 'spec.template.spec', reject, claims);
     }
   }
 }
 
 /** Refuses a change of what may not change. */
-export function validateUpdate(type: ResourceType, old: KubeObject, next: KubeObject, classOf: ClassOf): void {
+export function validateBuiltInUpdate(
+  type: ResourceType,
+  old: KubeObject,
+  next: KubeObject,
+  getStorageClass: StorageClassLookup,
+): void {
   const name = next.metadata.name;
-  const refuse = (field: string, message: string): never => {
-    throw invalid(type, name, field, message);
+  const reject = (field: string, message: string): never => {
+    throw invalidFieldError(type, name, field, message);
   };
   const before = recordAt(old, 'spec');
   const after = recordAt(next, 'spec');
-  const immutable = (field: string): void => {
+  const requireUnchanged = (field: string): void => {
     if (isEqual(before[field], after[field])) return;
-    refuse(`spec.${field}`, `Invalid value: ${JSON.stringify(after[field] ?? null)}: field is immutable`);
+    reject(`spec.${field}`, `Invalid value: ${JSON.stringify(after[field] ?? null)}: field is immutable`);
   };
   switch (`${type.kind}.${type.group}`) {
     case 'Job.batch':
-      for (const field of ['completions', 'selector', 'template', 'completionMode']) immutable(field);
+      for (const field of ['completions', 'selector', 'template', 'completionMode']) requireUnchanged(field);
       break;
     case 'Deployment.apps':
     case 'ReplicaSet.apps':
     case 'DaemonSet.apps':
-      immutable('selector');
+      requireUnchanged('selector');
       break;
     case 'StatefulSet.apps':
-      if (changedFields(before, after).some((field) => !STATEFUL_SET_MUTABLE.has(field))) {
-        refuse('spec', STATEFUL_SET_MESSAGE);
+      if (changedFields(before, after).some((field) => !STATEFUL_SET_MUTABLE_FIELDS.has(field))) {
+        reject('spec', STATEFUL_SET_IMMUTABLE_MESSAGE);
       }
       break;
     case 'Pod.':
       if (changedFields(before, after).some((field) => field !== 'nodeName' && field !== 'tolerations')) {
-        refuse(
+        reject(
           'spec',
           'Forbidden: pod updates may not change fields other than `spec.containers[*].image`,`spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)',
         );
@@ -91,45 +96,45 @@ export function validateUpdate(type: ResourceType, old: KubeObject, next: KubeOb
       break;
     case 'Service.':
       if (before['clusterIP'] !== after['clusterIP']) {
-        refuse(
+        reject(
           'spec.clusterIPs[0]',
           `Invalid value: ${JSON.stringify(after['clusterIP'] ?? [])}: may not change once set`,
         );
       }
       break;
     case 'PersistentVolumeClaim.':
-      validateClaim(old, next, refuse, classOf);
+      validatePvcUpdate(old, next, reject, getStorageClass);
       break;
     case 'Secret.':
       if (old['type'] !== next['type'])
-        refuse('type', `Invalid value: ${JSON.stringify(next['type'])}: field is immutable`);
-      validateImmutable(old, next, refuse);
+        reject('type', `Invalid value: ${JSON.stringify(next['type'])}: field is immutable`);
+      validateImmutable(old, next, reject);
       break;
     case 'ConfigMap.':
-      validateImmutable(old, next, refuse);
+      validateImmutable(old, next, reject);
       break;
     default:
   }
 }
 
 /** Refuses finalizers that come when the object is going; of a custom resource too. */
-export function checkNewFinalizers(type: ResourceType, live: KubeObject, next: KubeObject): void {
+export function rejectFinalizersAddedDuringDeletion(type: ResourceType, live: KubeObject, next: KubeObject): void {
   if (live.metadata.deletionTimestamp === undefined) return;
-  const held = new Set(live.metadata.finalizers);
-  const added = next.metadata.finalizers?.filter((finalizer) => !held.has(finalizer)) ?? [];
+  const existing = new Set(live.metadata.finalizers);
+  const added = next.metadata.finalizers?.filter((finalizer) => !existing.has(finalizer)) ?? [];
   if (added.length === 0) return;
   const list = `[]string{${added.map((finalizer) => JSON.stringify(finalizer)).join(', ')}}`;
   const message = `Forbidden: no new finalizers can be added if the object is being deleted, found new finalizers ${list}`;
   const cause = { field: 'metadata.finalizers', message, reason: 'FieldValueForbidden' } as const;
   // The server looks twice.
-  throw refusalOf(type, live.metadata.name, [cause, cause]);
+  throw fieldErrorsToApiError(type, live.metadata.name, [cause, cause]);
 }
 
-export type ClassOf = (name: string) => KubeObject | undefined;
-type Refuse = (field: string, message: string) => never;
+export type StorageClassLookup = (name: string) => KubeObject | undefined;
+type RejectField = (field: string, message: string) => never;
 
-const WORKLOADS = new Set(['Deployment', 'StatefulSet', 'ReplicaSet', 'DaemonSet']);
-const STATEFUL_SET_MUTABLE = new Set([
+const WORKLOAD_KINDS = new Set(['Deployment', 'StatefulSet', 'ReplicaSet', 'DaemonSet']);
+const STATEFUL_SET_MUTABLE_FIELDS = new Set([
   'replicas',
   'ordinals',
   'template',
@@ -138,36 +143,36 @@ const STATEFUL_SET_MUTABLE = new Set([
   'persistentVolumeClaimRetentionPolicy',
   'minReadySeconds',
 ]);
-const STATEFUL_SET_MESSAGE =
+const STATEFUL_SET_IMMUTABLE_MESSAGE =
   "Forbidden: updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', 'updateStrategy', 'revisionHistoryLimit', 'persistentVolumeClaimRetentionPolicy' and 'minReadySeconds' are forbidden";
 
-function newMetadataFaults({ kind }: ResourceType, { metadata }: KubeObject): readonly FieldError[] {
-  const faults = checkBuiltInMetadata(metadata);
-  if (kind !== 'Service' && kind !== 'Namespace') return faults;
+function newObjectMetadataErrors({ kind }: ResourceType, { metadata }: KubeObject): readonly FieldError[] {
+  const errors = validateBuiltInMetadata(metadata);
+  if (kind !== 'Service' && kind !== 'Namespace') return errors;
   // Their names become labels of domain names.
-  const others = faults.filter(({ field }) => field !== 'metadata.name');
-  return [...labelNameFaults(metadata.name, kind === 'Service'), ...others];
+  const others = errors.filter(({ field }) => field !== 'metadata.name');
+  return [...validateDnsLabelName(metadata.name, kind === 'Service'), ...others];
 }
 
-function validateRollout(strategy: JsonObject, refuse: Refuse): void {
+function validateUpdateStrategy(strategy: JsonObject, reject: RejectField): void {
   const { type, rollingUpdate = null } = strategy;
   if (type !== 'RollingUpdate' && type !== 'OnDelete') {
     const value = JSON.stringify({ Type: type, RollingUpdate: rollingUpdate });
-    refuse('spec.updateStrategy', `Unsupported value: ${value}: supported values: "RollingUpdate", "OnDelete"`);
+    reject('spec.updateStrategy', `Unsupported value: ${value}: supported values: "RollingUpdate", "OnDelete"`);
   }
   const { maxUnavailable, maxSurge } = recordAt(strategy, 'rollingUpdate');
-  const isNone = (limit: unknown): boolean => limit === 0 || limit === '0%';
-  if (type === 'RollingUpdate' && isNone(maxUnavailable) && isNone(maxSurge)) {
-    refuse('spec.updateStrategy.rollingUpdate.maxUnavailable', 'Required value: cannot be 0 when maxSurge is 0');
+  const isZero = (limit: unknown): boolean => limit === 0 || limit === '0%';
+  if (type === 'RollingUpdate' && isZero(maxUnavailable) && isZero(maxSurge)) {
+    reject('spec.updateStrategy.rollingUpdate.maxUnavailable', 'Required value: cannot be 0 when maxSurge is 0');
   }
 }
 
-function validateKeys(object: KubeObject, refuse: Refuse): void {
+function validateKeys(object: KubeObject, reject: RejectField): void {
   for (const field of ['data', 'binaryData']) {
     for (const key of Object.keys(recordAt(object, field))) {
       if (/^[-._a-zA-Z0-9]+$/.test(key)) continue;
-      const why = `a valid config key must consist of alphanumeric characters, '-', '_' or '.' (e.g. 'key.name',  or 'KEY_NAME',  or 'key-name', regex used for validation is '[-._a-zA-Z0-9]+')`;
-      refuse(`${field}[${key}]`, `Invalid value: ${JSON.stringify(key)}: ${why}`);
+      const detail = `a valid config key must consist of alphanumeric characters, '-', '_' or '.' (e.g. 'key.name',  or 'KEY_NAME',  or 'key-name', regex used for validation is '[-._a-zA-Z0-9]+')`;
+      reject(`${field}[${key}]`, `Invalid value: ${JSON.stringify(key)}: ${detail}`);
     }
   }
 }
@@ -178,29 +183,30 @@ function changedFields(before: JsonObject, after: JsonObject): string[] {
 
 /** Quantities are the same however they are written. */
 function isEqual(a: unknown, b: unknown): boolean {
-  return isSame(a, b) || isAlike(a, b);
+  return isJsonEqual(a, b) || isSemanticallyEqual(a, b);
 }
 
 /** `claims`: names of a StatefulSet's claims, which become volumes of its Pods later. */
-function validatePod(spec: JsonObject, path: string, refuse: Refuse, claims: readonly unknown[] = []): void {
+function validatePod(spec: JsonObject, path: string, reject: RejectField, claims: readonly unknown[] = []): void {
   const containers = recordsAt(spec, 'containers');
-  if (containers.length === 0) refuse(`${path}.containers`, 'Required value');
+  if (containers.length === 0) reject(`${path}.containers`, 'Required value');
   const volumes = new Set([...recordsAt(spec, 'volumes').map(({ name }) => name), ...claims]);
   for (const list of ['initContainers', 'containers']) {
     for (const [i, container] of recordsAt(spec, list).entries()) {
-      const at = `${path}.${list}[${i}]`;
-      if (container['name'] === undefined) refuse(`${at}.name`, 'Required value');
-      if (typeof container['image'] !== 'string' || container['image'] === '') refuse(`${at}.image`, 'Required value');
+      const containerPath = `${path}.${list}[${i}]`;
+      if (container['name'] === undefined) reject(`${containerPath}.name`, 'Required value');
+      if (typeof container['image'] !== 'string' || container['image'] === '')
+        reject(`${containerPath}.image`, 'Required value');
       for (const [j, mount] of recordsAt(container, 'volumeMounts').entries()) {
         if (!volumes.has(mount['name'])) {
-          refuse(`${at}.volumeMounts[${j}].name`, `Not found: "${String(mount['name'])}"`);
+          reject(`${containerPath}.volumeMounts[${j}].name`, `Not found: "${String(mount['name'])}"`);
         }
         if (
           mount['mountPropagation'] === 'Bidirectional' &&
           recordAt(container, 'securityContext')['privileged'] !== true
         ) {
-          refuse(
-            `${at}.volumeMounts[${j}].mountPropagation`,
+          reject(
+            `${containerPath}.volumeMounts[${j}].mountPropagation`,
             'Forbidden: Bidirectional mount propagation is available only to privileged containers',
           );
         }
@@ -209,37 +215,42 @@ function validatePod(spec: JsonObject, path: string, refuse: Refuse, claims: rea
   }
 }
 
-function validateClaim(old: KubeObject, next: KubeObject, refuse: Refuse, classOf: ClassOf): void {
+function validatePvcUpdate(
+  old: KubeObject,
+  next: KubeObject,
+  reject: RejectField,
+  getStorageClass: StorageClassLookup,
+): void {
   const before = recordAt(old, 'spec');
   const after = recordAt(next, 'spec');
   const isBinding = before['volumeName'] === undefined && after['volumeName'] !== undefined;
-  const isGivenClass = before['storageClassName'] === undefined && after['storageClassName'] !== undefined;
+  const isAssigningClass = before['storageClassName'] === undefined && after['storageClassName'] !== undefined;
   for (const field of changedFields(before, after)) {
     if (
       field === 'resources' ||
       (field === 'volumeName' && isBinding) ||
-      (field === 'storageClassName' && isGivenClass)
+      (field === 'storageClassName' && isAssigningClass)
     ) {
       continue;
     }
-    refuse(
+    reject(
       'spec',
       `Forbidden: spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims`,
     );
   }
-  const storage = (spec: JsonObject): number => quantityValue(recordAt(spec, 'resources', 'requests')['storage']) ?? 0;
+  const storage = (spec: JsonObject): number => parseQuantity(recordAt(spec, 'resources', 'requests')['storage']) ?? 0;
   if (storage(before) === storage(after)) return;
   if (recordAt(old, 'status')['phase'] !== 'Bound') {
-    refuse(
+    reject(
       'spec',
       `Forbidden: spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims`,
     );
   }
   if (storage(after) < storage(before)) {
-    refuse('spec.resources.requests.storage', 'Forbidden: field can not be less than previous value');
+    reject('spec.resources.requests.storage', 'Forbidden: field can not be less than previous value');
   }
-  if (classOf(String(after['storageClassName']))?.['allowVolumeExpansion'] !== true) {
-    throw forbidden(
+  if (getStorageClass(String(after['storageClassName']))?.['allowVolumeExpansion'] !== true) {
+    throw forbiddenError(
       'persistentvolumeclaims',
       next.metadata.name,
       'only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must support resize',
@@ -247,9 +258,9 @@ function validateClaim(old: KubeObject, next: KubeObject, refuse: Refuse, classO
   }
 }
 
-function validateImmutable(old: KubeObject, next: KubeObject, refuse: Refuse): void {
+function validateImmutable(old: KubeObject, next: KubeObject, reject: RejectField): void {
   if (old['immutable'] !== true) return;
   for (const field of ['immutable', 'data', 'binaryData']) {
-    if (!isSame(old[field], next[field])) refuse(field, 'Forbidden: field is immutable when `immutable` is set');
+    if (!isJsonEqual(old[field], next[field])) reject(field, 'Forbidden: field is immutable when `immutable` is set');
   }
 }

@@ -1,76 +1,102 @@
 import { isRecord } from '../json.ts';
-import { at, fieldsOf, type Fields, itemsByKey, noFields } from './fields.ts';
-import { fieldTopology, isAssociative, type Topology } from './topology.ts';
+import {
+  getOrCreateChildFieldSet,
+  collectAppliedFields,
+  type FieldSet,
+  indexListItemsByKey,
+  emptyFieldSet,
+} from './fields.ts';
+import { mergeTopologyOfField, isAssociativeList, type MergeTopology } from './topology.ts';
 
 /** Which fields were added or changed from one state of an object to the next, and which are gone. */
-export interface Comparison {
-  readonly set: Fields;
-  readonly gone: Fields;
+export interface FieldDiff {
+  readonly changed: FieldSet;
+  readonly removed: FieldSet;
 }
 
 /** Where only one side has a part, its inner paths count as well as its leaves. */
-export function compare(before: unknown, after: unknown, topology: Topology): Comparison {
-  const comparison = { set: noFields(), gone: noFields() };
-  differ(before, after, topology, comparison.set, comparison.gone);
-  return comparison;
+export function diffFields(before: unknown, after: unknown, topology: MergeTopology): FieldDiff {
+  const diff = { changed: emptyFieldSet(), removed: emptyFieldSet() };
+  collectDiff(before, after, topology, diff.changed, diff.removed);
+  return diff;
 }
 
-function differ(before: unknown, after: unknown, topology: Topology, set: Fields, gone: Fields): void {
+function collectDiff(
+  before: unknown,
+  after: unknown,
+  topology: MergeTopology,
+  changed: FieldSet,
+  removed: FieldSet,
+): void {
   if (before === after) return;
   if (before === null || after === null) {
     // A null in the place of a map or a list is an empty one.
-    before ??= emptyAs(after);
-    after ??= emptyAs(before);
+    before ??= emptyValueLike(after);
+    after ??= emptyValueLike(before);
   }
   if (topology.atomic !== true && isRecord(before) && isRecord(after)) {
     for (const key in { ...before, ...after }) {
       if (before[key] === after[key] && key in before === key in after) continue;
-      const inner = fieldTopology(topology, key);
+      const inner = mergeTopologyOfField(topology, key);
       const path = `f:${key}`;
-      if (!(key in after)) everything(before[key], inner, at(gone, path));
-      else if (!(key in before)) everything(after[key], inner, at(set, path));
-      else descend(before[key], after[key], inner, set, gone, path);
+      if (!(key in after)) addPathAndDescendants(before[key], inner, getOrCreateChildFieldSet(removed, path));
+      else if (!(key in before)) addPathAndDescendants(after[key], inner, getOrCreateChildFieldSet(changed, path));
+      else diffChild(before[key], after[key], inner, changed, removed, path);
     }
-  } else if (topology.atomic !== true && Array.isArray(before) && Array.isArray(after) && isAssociative(topology)) {
-    const old = itemsByKey(before, topology);
-    const now = itemsByKey(after, topology);
+  } else if (topology.atomic !== true && Array.isArray(before) && Array.isArray(after) && isAssociativeList(topology)) {
+    const itemsBefore = indexListItemsByKey(before, topology);
+    const itemsAfter = indexListItemsByKey(after, topology);
     const inner = topology.items ?? {};
-    for (const [key, item] of old) if (!now.has(key)) everything(item, inner, at(gone, key));
-    for (const [key, item] of now) {
-      if (!old.has(key)) everything(item, inner, at(set, key));
-      else descend(old.get(key), item, inner, set, gone, key);
+    for (const [key, item] of itemsBefore)
+      if (!itemsAfter.has(key)) addPathAndDescendants(item, inner, getOrCreateChildFieldSet(removed, key));
+    for (const [key, item] of itemsAfter) {
+      if (!itemsBefore.has(key)) addPathAndDescendants(item, inner, getOrCreateChildFieldSet(changed, key));
+      else diffChild(itemsBefore.get(key), item, inner, changed, removed, key);
     }
   } else if (!isSameLeaf(before, after)) {
-    set.owned = true;
-    inside(before, topology, gone);
+    changed.owned = true;
+    addDescendantPaths(before, topology, removed);
   }
 }
 
-function emptyAs(other: unknown): unknown {
+function emptyValueLike(other: unknown): unknown {
   return Array.isArray(other) ? [] : isRecord(other) ? {} : null;
 }
 
-function descend(before: unknown, after: unknown, topology: Topology, set: Fields, gone: Fields, key: string): void {
+function diffChild(
+  before: unknown,
+  after: unknown,
+  topology: MergeTopology,
+  changed: FieldSet,
+  removed: FieldSet,
+  key: string,
+): void {
   if (before === after) return;
-  const inner = { set: noFields(), gone: noFields() };
-  differ(before, after, topology, inner.set, inner.gone);
-  if (inner.set.owned || inner.set.below.size > 0) set.below.set(key, inner.set);
-  if (inner.gone.owned || inner.gone.below.size > 0) gone.below.set(key, inner.gone);
+  const inner = { changed: emptyFieldSet(), removed: emptyFieldSet() };
+  collectDiff(before, after, topology, inner.changed, inner.removed);
+  if (inner.changed.owned || inner.changed.children.size > 0) changed.children.set(key, inner.changed);
+  if (inner.removed.owned || inner.removed.children.size > 0) removed.children.set(key, inner.removed);
 }
 
 /** Every path of a part that only one side has. */
-function everything(value: unknown, topology: Topology, into: Fields): void {
+function addPathAndDescendants(value: unknown, topology: MergeTopology, into: FieldSet): void {
   into.owned = true;
-  inside(value, topology, into);
+  addDescendantPaths(value, topology, into);
 }
 
-function inside(value: unknown, topology: Topology, into: Fields): void {
+function addDescendantPaths(value: unknown, topology: MergeTopology, into: FieldSet): void {
   if (topology.atomic === true) return;
   if (isRecord(value)) {
-    for (const key in value) everything(value[key], fieldTopology(topology, key), at(into, `f:${key}`));
-  } else if (Array.isArray(value) && isAssociative(topology)) {
-    fieldsOf(value, topology, into);
-    for (const [key, item] of itemsByKey(value, topology)) everything(item, topology.items ?? {}, at(into, key));
+    for (const key in value)
+      addPathAndDescendants(
+        value[key],
+        mergeTopologyOfField(topology, key),
+        getOrCreateChildFieldSet(into, `f:${key}`),
+      );
+  } else if (Array.isArray(value) && isAssociativeList(topology)) {
+    collectAppliedFields(value, topology, into);
+    for (const [key, item] of indexListItemsByKey(value, topology))
+      addPathAndDescendants(item, topology.items ?? {}, getOrCreateChildFieldSet(into, key));
   }
 }
 

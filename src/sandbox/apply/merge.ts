@@ -1,65 +1,65 @@
-import { isRecord, type JsonObject, share } from '../json.ts';
-import { itemsByKey } from './fields.ts';
-import { fieldTopology, isAssociative, itemKey, type Topology } from './topology.ts';
+import { isRecord, type JsonObject, shareUnchanged } from '../json.ts';
+import { indexListItemsByKey } from './fields.ts';
+import { mergeTopologyOfField, isAssociativeList, listItemKey, type MergeTopology } from './topology.ts';
 
 /** `live` with `config` laid over it; parts that do not change stay the same objects. */
-export function mergeConfig(live: unknown, config: unknown, topology: Topology): unknown {
-  if (topology.atomic === true) return share(live, config);
+export function mergeAppliedConfig(live: unknown, config: unknown, topology: MergeTopology): unknown {
+  if (topology.atomic === true) return shareUnchanged(live, config);
   if (isRecord(config) && isRecord(live)) {
     let merged: JsonObject | undefined;
     for (const key in config) {
-      const value = mergeConfig(live[key], config[key], fieldTopology(topology, key));
+      const value = mergeAppliedConfig(live[key], config[key], mergeTopologyOfField(topology, key));
       if (value !== live[key] || !(key in live)) (merged ??= { ...live })[key] = value;
     }
     return merged ?? live;
   }
-  if (Array.isArray(config) && Array.isArray(live) && isAssociative(topology)) {
-    return share(live, mergeLists(live, config, topology));
+  if (Array.isArray(config) && Array.isArray(live) && isAssociativeList(topology)) {
+    return shareUnchanged(live, mergeLists(live, config, topology));
   }
-  return share(live, config);
+  return shareUnchanged(live, config);
 }
 
 /**
  * Items of both lists. Those of the configuration keep its order, and so do those that only others have; where both
  * orders leave a choice, what stood first stays first.
  */
-function mergeLists(live: readonly unknown[], config: readonly unknown[], topology: Topology): unknown[] {
-  const left = live.map((item) => itemKey(item, topology));
-  const right = config.map((item) => itemKey(item, topology));
-  const old = itemsByKey(live, topology);
-  const wanted = itemsByKey(config, topology);
-  const shared = right.filter((key) => old.has(key));
+function mergeLists(live: readonly unknown[], config: readonly unknown[], topology: MergeTopology): unknown[] {
+  const liveKeys = live.map((item) => listItemKey(item, topology));
+  const configKeys = config.map((item) => listItemKey(item, topology));
+  const liveItems = indexListItemsByKey(live, topology);
+  const configItems = indexListItemsByKey(config, topology);
+  const sharedKeys = configKeys.filter((key) => liveItems.has(key));
   const merged: unknown[] = [];
-  const done = new Set<string>();
-  const take = (key: string): void => {
-    done.add(key);
-    const item = wanted.get(key);
-    merged.push(old.has(key) ? mergeConfig(old.get(key), item, topology.items ?? {}) : item);
-    if (key === shared[0]) shared.shift();
+  const mergedKeys = new Set<string>();
+  const appendConfigItem = (key: string): void => {
+    mergedKeys.add(key);
+    const item = configItems.get(key);
+    merged.push(liveItems.has(key) ? mergeAppliedConfig(liveItems.get(key), item, topology.items ?? {}) : item);
+    if (key === sharedKeys[0]) sharedKeys.shift();
   };
-  for (let l = 0, r = 0; l < left.length || r < right.length;) {
-    const mine = left[l];
-    const theirs = right[r];
-    if (mine !== undefined && mine === theirs) {
-      take(mine);
+  for (let l = 0, r = 0; l < liveKeys.length || r < configKeys.length;) {
+    const liveKey = liveKeys[l];
+    const configKey = configKeys[r];
+    if (liveKey !== undefined && liveKey === configKey) {
+      appendConfigItem(liveKey);
       l++;
       r++;
     } else if (
-      mine !== undefined &&
-      theirs !== undefined &&
-      wanted.has(mine) &&
-      shared[0] !== undefined &&
-      shared[0] !== mine
+      liveKey !== undefined &&
+      configKey !== undefined &&
+      configItems.has(liveKey) &&
+      sharedKeys[0] !== undefined &&
+      sharedKeys[0] !== liveKey
     ) {
       // It is shared, and its turn comes later or has been.
       l++;
-    } else if (mine !== undefined && !wanted.has(mine)) {
+    } else if (liveKey !== undefined && !configItems.has(liveKey)) {
       merged.push(live[l]);
       l++;
     } else {
-      if (mine !== undefined && done.has(mine)) l++;
-      if (theirs !== undefined) {
-        take(theirs);
+      if (liveKey !== undefined && mergedKeys.has(liveKey)) l++;
+      if (configKey !== undefined) {
+        appendConfigItem(configKey);
         r++;
       }
     }

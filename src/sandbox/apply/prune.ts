@@ -1,15 +1,20 @@
 import { isRecord, type JsonObject } from '../json.ts';
-import { type Fields, isEmpty } from './fields.ts';
-import { fieldTopology, isAssociative, itemKey, type Topology } from './topology.ts';
+import { type FieldSet, isEmptyFieldSet } from './fields.ts';
+import { mergeTopologyOfField, isAssociativeList, listItemKey, type MergeTopology } from './topology.ts';
 
 /** `value` without the members of `last` that no one in `owners` has: what an apply gives up. */
-export function prune(value: unknown, topology: Topology, last: Fields, owners: readonly Fields[]): unknown {
+export function pruneReleasedFields(
+  value: unknown,
+  topology: MergeTopology,
+  lastApplied: FieldSet,
+  owners: readonly FieldSet[],
+): unknown {
   if (isRecord(value)) {
     let pruned: JsonObject | undefined;
-    for (const [path, child] of last.below) {
+    for (const [path, child] of lastApplied.children) {
       const key = path.slice(2);
       if (!path.startsWith('f:') || !(key in value)) continue;
-      const kept = pruneMember(value[key], fieldTopology(topology, key), child, owners, path);
+      const kept = pruneMember(value[key], mergeTopologyOfField(topology, key), child, owners, path);
       if (kept === value[key]) continue;
       pruned ??= { ...value };
       if (kept === REMOVED) delete pruned[key];
@@ -18,11 +23,11 @@ export function prune(value: unknown, topology: Topology, last: Fields, owners: 
     // What is emptied so is null, not empty.
     return pruned !== undefined && Object.keys(pruned).length === 0 ? null : (pruned ?? value);
   }
-  if (!Array.isArray(value) || !isAssociative(topology)) return value;
+  if (!Array.isArray(value) || !isAssociativeList(topology)) return value;
   let changed = false;
   const items = value.flatMap((item: unknown) => {
-    const path = itemKey(item, topology);
-    const child = last.below.get(path);
+    const path = listItemKey(item, topology);
+    const child = lastApplied.children.get(path);
     const kept = child === undefined ? item : pruneMember(item, topology.items ?? {}, child, owners, path);
     changed ||= kept !== item;
     return kept === REMOVED ? [] : [kept];
@@ -34,12 +39,14 @@ const REMOVED = Symbol('removed');
 
 function pruneMember(
   value: unknown,
-  topology: Topology,
-  last: Fields,
-  owners: readonly Fields[],
+  topology: MergeTopology,
+  lastApplied: FieldSet,
+  owners: readonly FieldSet[],
   path: string,
 ): unknown {
-  const holders = owners.flatMap((fields) => fields.below.get(path) ?? []).filter((fields) => !isEmpty(fields));
-  if (holders.length === 0) return isEmpty(last) ? value : REMOVED;
-  return prune(value, topology, last, holders);
+  const remainingOwners = owners
+    .flatMap((fields) => fields.children.get(path) ?? [])
+    .filter((fields) => !isEmptyFieldSet(fields));
+  if (remainingOwners.length === 0) return isEmptyFieldSet(lastApplied) ? value : REMOVED;
+  return pruneReleasedFields(value, topology, lastApplied, remainingOwners);
 }

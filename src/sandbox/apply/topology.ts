@@ -5,34 +5,34 @@ import { isRecord, type JsonObject, recordAt } from '../json.ts';
  * How server-side apply merges a field. Without an entry, maps merge by key and lists are replaced whole.
  * `keys` makes a list a map by these fields of its items, `set` a list a set of scalars.
  */
-export interface Topology {
+export interface MergeTopology {
   readonly atomic?: true;
   readonly keys?: readonly string[];
   readonly set?: true;
-  readonly items?: Topology;
-  readonly fields?: Readonly<Record<string, Topology>>;
+  readonly items?: MergeTopology;
+  readonly fields?: Readonly<Record<string, MergeTopology>>;
   /** Of a map with free keys. */
-  readonly values?: Topology;
+  readonly values?: MergeTopology;
 }
 
 /** What the server fills in where an item lacks one of its keys. */
 const KEY_DEFAULTS: Readonly<Record<string, string>> = { protocol: 'TCP' };
 
-export function topologyOf(type: ResourceType): Topology {
-  return BUILTIN[`${type.kind}.${type.group}`] ?? PLAIN;
+export function builtInMergeTopology(type: ResourceType): MergeTopology {
+  return BUILT_IN_TOPOLOGIES[`${type.kind}.${type.group}`] ?? DEFAULT_TOPOLOGY;
 }
 
 /** From the structural schema of a CustomResourceDefinition. */
-export function topologyOfSchema(schema: unknown): Topology {
-  const { metadata: _, ...fields } = (schemaTopology(schema).fields ?? {}) as Record<string, Topology>;
+export function mergeTopologyFromSchema(schema: unknown): MergeTopology {
+  const { metadata: _, ...fields } = (schemaTopology(schema).fields ?? {}) as Record<string, MergeTopology>;
   return { fields: { ...fields, metadata: METADATA } };
 }
 
-function schemaTopology(schema: unknown): Topology {
+function schemaTopology(schema: unknown): MergeTopology {
   if (!isRecord(schema)) return {};
-  const fields: Record<string, Topology> = {};
+  const fields: Record<string, MergeTopology> = {};
   for (const [name, field] of Object.entries(recordAt(schema, 'properties'))) fields[name] = schemaTopology(field);
-  const isFree = schema['x-kubernetes-preserve-unknown-fields'] === true;
+  const preservesUnknownFields = schema['x-kubernetes-preserve-unknown-fields'] === true;
   const keys = schema['x-kubernetes-list-map-keys'];
   return {
     ...(schema['x-kubernetes-map-type'] === 'atomic' ? { atomic: true } : {}),
@@ -40,22 +40,24 @@ function schemaTopology(schema: unknown): Topology {
     ...(schema['x-kubernetes-list-type'] === 'map' ? { keys: [...(keys as string[])].sort() } : {}),
     ...(isRecord(schema['items']) ? { items: schemaTopology(schema['items']) } : {}),
     ...(isRecord(schema['additionalProperties']) ? { values: schemaTopology(schema['additionalProperties']) } : {}),
-    ...(isFree ? { values: DEDUCED } : {}),
+    ...(preservesUnknownFields ? { values: DEDUCED } : {}),
     fields,
   };
 }
 
 /** Of what has no schema: maps by key, lists as a whole. */
-const DEDUCED: { values: Topology } = { values: {} };
+const DEDUCED: { values: MergeTopology } = { values: {} };
 DEDUCED.values = DEDUCED;
 
-const by = (...keys: string[]): Topology => ({ keys });
-const ATOMIC: Topology = { atomic: true };
+const keyedBy = (...keys: string[]): MergeTopology => ({ keys });
+const ATOMIC: MergeTopology = { atomic: true };
 
-const METADATA: Topology = { fields: { finalizers: { set: true }, ownerReferences: { keys: ['uid'], items: ATOMIC } } };
-const CONDITIONS: Topology = { fields: { conditions: by('type') } };
+const METADATA: MergeTopology = {
+  fields: { finalizers: { set: true }, ownerReferences: { keys: ['uid'], items: ATOMIC } },
+};
+const CONDITIONS: MergeTopology = { fields: { conditions: keyedBy('type') } };
 
-const CONTAINERS: Topology = {
+const CONTAINERS: MergeTopology = {
   keys: ['name'],
   items: {
     fields: {
@@ -69,25 +71,25 @@ const CONTAINERS: Topology = {
           },
         },
       },
-      ports: by('containerPort', 'protocol'),
-      volumeMounts: by('mountPath'),
-      volumeDevices: by('devicePath'),
-      resources: { fields: { claims: by('name') } },
+      ports: keyedBy('containerPort', 'protocol'),
+      volumeMounts: keyedBy('mountPath'),
+      volumeDevices: keyedBy('devicePath'),
+      resources: { fields: { claims: keyedBy('name') } },
     },
   },
 };
 
-const POD_SPEC: Topology = {
+const POD_SPEC: MergeTopology = {
   fields: {
     containers: CONTAINERS,
     initContainers: CONTAINERS,
     ephemeralContainers: CONTAINERS,
-    volumes: by('name'),
-    hostAliases: by('ip'),
+    volumes: keyedBy('name'),
+    hostAliases: keyedBy('ip'),
     imagePullSecrets: { keys: ['name'], items: ATOMIC },
     nodeSelector: ATOMIC,
-    resourceClaims: by('name'),
-    schedulingGates: by('name'),
+    resourceClaims: keyedBy('name'),
+    schedulingGates: keyedBy('name'),
     topologySpreadConstraints: {
       keys: ['topologyKey', 'whenUnsatisfiable'],
       items: { fields: { labelSelector: ATOMIC } },
@@ -95,26 +97,26 @@ const POD_SPEC: Topology = {
     affinity: { fields: { nodeAffinity: { fields: { requiredDuringSchedulingIgnoredDuringExecution: ATOMIC } } } },
   },
 };
-const POD_TEMPLATE: Topology = { fields: { metadata: METADATA, spec: POD_SPEC } };
-const WORKLOAD: Topology = {
+const POD_TEMPLATE: MergeTopology = { fields: { metadata: METADATA, spec: POD_SPEC } };
+const WORKLOAD: MergeTopology = {
   fields: { metadata: METADATA, spec: { fields: { selector: ATOMIC, template: POD_TEMPLATE } }, status: CONDITIONS },
 };
 
-const PLAIN: Topology = { fields: { metadata: METADATA, status: CONDITIONS } };
-const BUILTIN: Readonly<Record<string, Topology>> = {
+const DEFAULT_TOPOLOGY: MergeTopology = { fields: { metadata: METADATA, status: CONDITIONS } };
+const BUILT_IN_TOPOLOGIES: Readonly<Record<string, MergeTopology>> = {
   'Service.': {
     fields: {
       metadata: METADATA,
-      spec: { fields: { selector: ATOMIC, ports: by('port', 'protocol') } },
+      spec: { fields: { selector: ATOMIC, ports: keyedBy('port', 'protocol') } },
       status: CONDITIONS,
     },
   },
-  'ServiceAccount.': { fields: { metadata: METADATA, secrets: by('name') } },
+  'ServiceAccount.': { fields: { metadata: METADATA, secrets: keyedBy('name') } },
   'Pod.': {
     fields: {
       metadata: METADATA,
       spec: POD_SPEC,
-      status: { fields: { conditions: by('type'), podIPs: by('ip'), hostIPs: ATOMIC } },
+      status: { fields: { conditions: keyedBy('type'), podIPs: keyedBy('ip'), hostIPs: ATOMIC } },
     },
   },
   'PersistentVolumeClaim.': {
@@ -146,14 +148,14 @@ const BUILTIN: Readonly<Record<string, Topology>> = {
     fields: {
       metadata: METADATA,
       spec: { fields: { podCIDRs: { set: true } } },
-      status: { fields: { conditions: by('type'), addresses: by('type') } },
+      status: { fields: { conditions: keyedBy('type'), addresses: keyedBy('type') } },
     },
   },
   'StorageClass.storage.k8s.io': { fields: { metadata: METADATA, allowedTopologies: ATOMIC } },
 };
 
 /** Names the item of a list map or set, as FieldsV1 writes it; the same name means the same item. */
-export function itemKey(item: unknown, topology: Topology): string {
+export function listItemKey(item: unknown, topology: MergeTopology): string {
   if (topology.keys === undefined) return `v:${JSON.stringify(item)}`;
   const record: JsonObject = isRecord(item) ? item : {};
   const keys: JsonObject = {};
@@ -161,12 +163,12 @@ export function itemKey(item: unknown, topology: Topology): string {
   return `k:${JSON.stringify(keys)}`;
 }
 
-export function isAssociative(topology: Topology): boolean {
+export function isAssociativeList(topology: MergeTopology): boolean {
   return topology.keys !== undefined || topology.set === true;
 }
 
-const UNKNOWN: Topology = {};
+const UNKNOWN: MergeTopology = {};
 
-export function fieldTopology(topology: Topology, field: string): Topology {
+export function mergeTopologyOfField(topology: MergeTopology, field: string): MergeTopology {
   return topology.fields?.[field] ?? topology.values ?? UNKNOWN;
 }

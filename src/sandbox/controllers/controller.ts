@@ -7,32 +7,32 @@ import {
   type ResourceType,
 } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { keyOf, type StoreEvent } from '../store/store.ts';
+import { objectStoreKey, type StoreEvent } from '../store/store.ts';
 
 /** The keys one simulated controller has yet to look at. */
-export interface Keys {
+export interface RequeueHandle {
   /** Looks at `key` soon, once, however often it is added until then. */
   add(key: string): void;
   /** Looks at `key` again after `ms`, or earlier. */
   addAfter(key: string, ms: number): void;
 }
 
-export interface ControllerOptions {
+export interface SimulatedControllerOptions {
   api: SandboxApi;
   /** How long after an event the controller acts on it. */
   delayMs: () => number;
   /** May throw `ApiError`: the key is tried again with back-off. `Unsupported` is our own mistake, and is thrown on. */
-  reconcile: (key: string, keys: Keys) => void;
+  reconcile: (key: string, queue: RequeueHandle) => void;
 }
 
 /** Runs a controller's keys through the clock; `stop` leaves no timer. */
-export class Controller implements Keys {
-  readonly #options: ControllerOptions;
-  readonly #due = new Map<string, { at: number; cancel: () => void }>();
+export class SimulatedController implements RequeueHandle {
+  readonly #options: SimulatedControllerOptions;
+  readonly #scheduled = new Map<string, { at: number; cancel: () => void }>();
   readonly #failures = new Map<string, number>();
   readonly #subscriptions: (() => void)[] = [];
 
-  constructor(options: ControllerOptions) {
+  constructor(options: SimulatedControllerOptions) {
     this.#options = options;
   }
 
@@ -54,20 +54,20 @@ export class Controller implements Keys {
   addAfter(key: string, ms: number): void {
     const { clock } = this.#options.api;
     const at = clock.monotonic() + ms;
-    const planned = this.#due.get(key);
-    if (planned !== undefined && planned.at <= at) return;
-    planned?.cancel();
-    this.#due.set(key, { at, cancel: clock.after(ms, () => this.#run(key)) });
+    const existing = this.#scheduled.get(key);
+    if (existing !== undefined && existing.at <= at) return;
+    existing?.cancel();
+    this.#scheduled.set(key, { at, cancel: clock.after(ms, () => this.#run(key)) });
   }
 
   stop(): void {
-    for (const end of this.#subscriptions.splice(0)) end();
-    for (const { cancel } of this.#due.values()) cancel();
-    this.#due.clear();
+    for (const unsubscribe of this.#subscriptions.splice(0)) unsubscribe();
+    for (const { cancel } of this.#scheduled.values()) cancel();
+    this.#scheduled.clear();
   }
 
   #run(key: string): void {
-    this.#due.delete(key);
+    this.#scheduled.delete(key);
     try {
       this.#options.reconcile(key, this);
       this.#failures.delete(key);
@@ -81,25 +81,25 @@ export class Controller implements Keys {
 }
 
 /** The key of a change's own object. */
-export function own(event: StoreEvent): readonly string[] {
-  return [keyOf(event.object)];
+export function enqueueObject(event: StoreEvent): readonly string[] {
+  return [objectStoreKey(event.object)];
 }
 
 /** The keys of the controllers, of this kind, of a change's object before and after. */
-export function controllerOf(kind: string): (event: StoreEvent) => readonly string[] {
+export function enqueueOwner(kind: string): (event: StoreEvent) => readonly string[] {
   return ({ object, previous }) =>
-    [object, previous].flatMap((at) => {
-      const owner = at?.metadata.ownerReferences?.find((reference) => reference.controller === true);
-      return owner?.kind === kind ? [`${at?.metadata.namespace ?? ''}/${owner.name}`] : [];
+    [object, previous].flatMap((version) => {
+      const owner = version?.metadata.ownerReferences?.find((reference) => reference.controller === true);
+      return owner?.kind === kind ? [`${version?.metadata.namespace ?? ''}/${owner.name}`] : [];
     });
 }
 
-export function refFrom(key: string): ObjectRef {
+export function objectRefFromKey(key: string): ObjectRef {
   const [namespace = '', name = ''] = key.split('/');
   return namespace === '' ? { name } : { namespace, name };
 }
 
-export function ownedBy(type: ResourceType, owner: KubeObject): OwnerReference {
+export function newControllerRef(type: ResourceType, owner: KubeObject): OwnerReference {
   const { name, uid = '' } = owner.metadata;
   return { apiVersion: apiVersionOf(type), kind: type.kind, name, uid, controller: true, blockOwnerDeletion: true };
 }
@@ -108,22 +108,22 @@ export function ownedBy(type: ResourceType, owner: KubeObject): OwnerReference {
  * The objects of `type` that `owner` controls. Ones that nobody controls and `isOurs` accepts are adopted first,
  * unless the owner is going.
  */
-export function claim(
+export function claimObjects(
   api: SandboxApi,
   type: ResourceType,
   ownerType: ResourceType,
   owner: KubeObject,
-  isOurs: (object: KubeObject) => boolean,
+  shouldAdopt: (object: KubeObject) => boolean,
 ): KubeObject[] {
   const { uid, namespace, deletionTimestamp } = owner.metadata;
   if (deletionTimestamp === undefined) {
     for (const orphan of api.store.uncontrolled(type, namespace ?? '')) {
-      if (orphan.metadata.deletionTimestamp !== undefined || !isOurs(orphan)) continue;
+      if (orphan.metadata.deletionTimestamp !== undefined || !shouldAdopt(orphan)) continue;
       api.update(type, orphan.metadata, (live) => ({
         ...live,
         metadata: {
           ...live.metadata,
-          ownerReferences: [...(live.metadata.ownerReferences ?? []), ownedBy(ownerType, owner)],
+          ownerReferences: [...(live.metadata.ownerReferences ?? []), newControllerRef(ownerType, owner)],
         },
       }));
     }
@@ -131,7 +131,7 @@ export function claim(
   return api.store
     .dependents(uid ?? '')
     .filter((object) => object.kind === type.kind && isControlledBy(object, uid))
-    .sort(byCreation);
+    .sort(compareByCreation);
 }
 
 function isControlledBy(object: KubeObject, uid: string | undefined): boolean {
@@ -139,6 +139,6 @@ function isControlledBy(object: KubeObject, uid: string | undefined): boolean {
 }
 
 /** Oldest first; uids grow with time. */
-function byCreation(a: KubeObject, b: KubeObject): number {
+function compareByCreation(a: KubeObject, b: KubeObject): number {
   return (a.metadata.uid ?? '') < (b.metadata.uid ?? '') ? -1 : 1;
 }

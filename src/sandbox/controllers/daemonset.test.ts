@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { recordAt } from '../json.ts';
-import { object, status, template, testWorld } from '../test-world.ts';
+import { buildObject, getStatus, buildPodTemplate, createTestCluster } from '../test-world.ts';
 
 const ref = { name: 'a', namespace: 'default' };
 const nodes = [
@@ -10,18 +10,20 @@ const nodes = [
   { name: 'three' },
 ];
 
-function daemonSet(spec: object = {}, pod: object = template('a')): KubeObject {
-  return object(Builtin.DaemonSet, 'a', { spec: { selector: { matchLabels: { app: 'a' } }, template: pod, ...spec } });
+function daemonSet(spec: object = {}, pod: object = buildPodTemplate('a')): KubeObject {
+  return buildObject(Builtin.DaemonSet, 'a', {
+    spec: { selector: { matchLabels: { app: 'a' } }, template: pod, ...spec },
+  });
 }
 
-async function worldWith(set: KubeObject) {
-  const world = testWorld({ nodes });
-  world.api.create(Builtin.DaemonSet, set);
-  await world.clock.advance(5000);
-  return world;
+async function createClusterWith(set: KubeObject) {
+  const cluster = createTestCluster({ nodes });
+  cluster.api.create(Builtin.DaemonSet, set);
+  await cluster.clock.advance(5000);
+  return cluster;
 }
 
-function places({ api }: Awaited<ReturnType<typeof worldWith>>): string[] {
+function podPlacements({ api }: Awaited<ReturnType<typeof createClusterWith>>): string[] {
   const pods = api.list(Builtin.Pod).items;
   return pods.map((pod) => `${String(recordAt(pod, 'spec')['nodeName'])} ${imageOf(pod)}`).sort();
 }
@@ -31,15 +33,18 @@ function imageOf(pod: KubeObject): string {
   return container?.image ?? '';
 }
 
-const selected = template('a', { nodeSelector: { role: 'compute' }, containers: [{ name: 'main', image: 'i:1' }] });
+const computeTemplate = buildPodTemplate('a', {
+  nodeSelector: { role: 'compute' },
+  containers: [{ name: 'main', image: 'i:1' }],
+});
 
 describe('a DaemonSet', () => {
   it.each([true, false])('may propagate mounts to its node only from privileged containers (%s)', (privileged) => {
     const volumeMounts = [{ name: 'state', mountPath: '/state', mountPropagation: 'Bidirectional' }];
     const containers = [{ name: 'main', image: 'i:1', securityContext: { privileged }, volumeMounts }];
     const volumes = [{ name: 'state', hostPath: { path: '/state' } }];
-    const { api } = testWorld({ nodes });
-    const create = () => api.create(Builtin.DaemonSet, daemonSet({}, template('a', { containers, volumes })));
+    const { api } = createTestCluster({ nodes });
+    const create = () => api.create(Builtin.DaemonSet, daemonSet({}, buildPodTemplate('a', { containers, volumes })));
     if (privileged) expect(create).not.toThrow();
     else
       expect(create).toThrow(
@@ -48,9 +53,9 @@ describe('a DaemonSet', () => {
   });
 
   it('has a Pod on every node that its template selects, and counts them as the real one does', async () => {
-    const world = await worldWith(daemonSet({}, selected));
-    expect(places(world)).toEqual(['one i:1', 'two i:1']);
-    expect(status(world.api.find(Builtin.DaemonSet, ref))).toEqual({
+    const cluster = await createClusterWith(daemonSet({}, computeTemplate));
+    expect(podPlacements(cluster)).toEqual(['one i:1', 'two i:1']);
+    expect(getStatus(cluster.api.find(Builtin.DaemonSet, ref))).toEqual({
       currentNumberScheduled: 2,
       desiredNumberScheduled: 2,
       numberAvailable: 2,
@@ -62,47 +67,47 @@ describe('a DaemonSet', () => {
   });
 
   it('follows the labels of nodes, both ways', async () => {
-    const world = await worldWith(daemonSet({}, selected));
-    world.api.mergePatch(Builtin.Node, { name: 'three' }, { metadata: { labels: { role: 'compute' } } });
-    world.api.mergePatch(Builtin.Node, { name: 'one' }, { metadata: { labels: { role: null } } });
-    await world.clock.advance(60_000);
-    expect(places(world)).toEqual(['three i:1', 'two i:1']);
+    const cluster = await createClusterWith(daemonSet({}, computeTemplate));
+    cluster.api.mergePatch(Builtin.Node, { name: 'three' }, { metadata: { labels: { role: 'compute' } } });
+    cluster.api.mergePatch(Builtin.Node, { name: 'one' }, { metadata: { labels: { role: null } } });
+    await cluster.clock.advance(60_000);
+    expect(podPlacements(cluster)).toEqual(['three i:1', 'two i:1']);
   });
 
   it('stays away from a node whose taint it does not tolerate, and not from one that is cordoned', async () => {
-    const world = testWorld({ nodes });
+    const cluster = createTestCluster({ nodes });
     const taint = (key: string) => ({ spec: { taints: [{ key, effect: 'NoSchedule' }] } });
-    world.api.mergePatch(Builtin.Node, { name: 'one' }, taint('gpu'));
-    world.api.mergePatch(Builtin.Node, { name: 'two' }, taint('node.kubernetes.io/unschedulable'));
-    world.api.create(Builtin.DaemonSet, daemonSet());
-    await world.clock.advance(5000);
-    expect(places(world).map((place) => place.split(' ')[0])).toEqual(['three', 'two']);
+    cluster.api.mergePatch(Builtin.Node, { name: 'one' }, taint('gpu'));
+    cluster.api.mergePatch(Builtin.Node, { name: 'two' }, taint('node.kubernetes.io/unschedulable'));
+    cluster.api.create(Builtin.DaemonSet, daemonSet());
+    await cluster.clock.advance(5000);
+    expect(podPlacements(cluster).map((placement) => placement.split(' ')[0])).toEqual(['three', 'two']);
   });
 
   it('replaces its Pods one at a time, and the first that is not ready stops it', async () => {
-    const world = await worldWith(daemonSet({}, selected));
-    const end = world.behave((pod) => imageOf(pod) === 'i:2', { neverReady: true });
-    const newer = {
+    const cluster = await createClusterWith(daemonSet({}, computeTemplate));
+    const undo = cluster.overridePodBehavior((pod) => imageOf(pod) === 'i:2', { neverReady: true });
+    const imagePatch = {
       spec: { template: { spec: { containers: [{ name: 'main', image: 'i:2', readinessProbe: {} }] } } },
     };
-    world.api.mergePatch(Builtin.DaemonSet, ref, newer);
-    await world.clock.advance(120_000);
-    expect(places(world).filter((place) => place.endsWith('i:2'))).toHaveLength(1);
-    expect(status(world.api.find(Builtin.DaemonSet, ref))).toMatchObject({ numberReady: 1, numberUnavailable: 1 });
-    end();
-    await world.clock.advance(120_000);
-    expect(places(world)).toEqual(['one i:2', 'two i:2']);
+    cluster.api.mergePatch(Builtin.DaemonSet, ref, imagePatch);
+    await cluster.clock.advance(120_000);
+    expect(podPlacements(cluster).filter((placement) => placement.endsWith('i:2'))).toHaveLength(1);
+    expect(getStatus(cluster.api.find(Builtin.DaemonSet, ref))).toMatchObject({ numberReady: 1, numberUnavailable: 1 });
+    undo();
+    await cluster.clock.advance(120_000);
+    expect(podPlacements(cluster)).toEqual(['one i:2', 'two i:2']);
   });
 
   it('leaves its Pods to people where the strategy is OnDelete', async () => {
-    const world = await worldWith(daemonSet({ updateStrategy: { type: 'OnDelete' } }, selected));
-    world.api.mergePatch(Builtin.DaemonSet, ref, { spec: { template: { metadata: { labels: { x: 'y' } } } } });
-    const [before, other] = world.api.list(Builtin.Pod).items.map(({ metadata }) => metadata);
-    world.api.delete(Builtin.Pod, before!);
-    await world.clock.advance(60_000);
-    const now = world.api.list(Builtin.Pod).items;
-    expect(now).toHaveLength(2);
-    expect(now.find(({ metadata }) => metadata.name === other?.name)?.metadata.labels?.['x']).toBeUndefined();
-    expect(now.find(({ metadata }) => metadata.name !== other?.name)?.metadata.labels?.['x']).toBe('y');
+    const cluster = await createClusterWith(daemonSet({ updateStrategy: { type: 'OnDelete' } }, computeTemplate));
+    cluster.api.mergePatch(Builtin.DaemonSet, ref, { spec: { template: { metadata: { labels: { x: 'y' } } } } });
+    const [deleted, other] = cluster.api.list(Builtin.Pod).items.map(({ metadata }) => metadata);
+    cluster.api.delete(Builtin.Pod, deleted!);
+    await cluster.clock.advance(60_000);
+    const pods = cluster.api.list(Builtin.Pod).items;
+    expect(pods).toHaveLength(2);
+    expect(pods.find(({ metadata }) => metadata.name === other?.name)?.metadata.labels?.['x']).toBeUndefined();
+    expect(pods.find(({ metadata }) => metadata.name !== other?.name)?.metadata.labels?.['x']).toBe('y');
   });
 });

@@ -1,22 +1,22 @@
 import { describe, expect, it } from 'vitest';
 import { Builtin } from '../../kube/object.ts';
-import { deployment, object, template, testWorld } from '../test-world.ts';
+import { buildDeployment, buildObject, buildPodTemplate, createTestCluster } from '../test-world.ts';
 
 const ports = [{ name: 'web', containerPort: 80 }];
-const pod = template('a', { containers: [{ name: 'main', image: 'i:1', ports, readinessProbe: {} }] });
-const service = object(Builtin.Service, 'a', {
+const pod = buildPodTemplate('a', { containers: [{ name: 'main', image: 'i:1', ports, readinessProbe: {} }] });
+const service = buildObject(Builtin.Service, 'a', {
   spec: { selector: { app: 'a' }, ports: [{ name: 'http', port: 8080, targetPort: 'web' }] },
 });
 
-async function withService() {
-  const world = testWorld();
-  world.api.create(Builtin.Service, service);
-  world.api.create(Builtin.Deployment, deployment('a', { replicas: 2 }, pod));
-  await world.clock.advance(10_000);
-  return world;
+async function createClusterWithService() {
+  const cluster = createTestCluster();
+  cluster.api.create(Builtin.Service, service);
+  cluster.api.create(Builtin.Deployment, buildDeployment('a', { replicas: 2 }, pod));
+  await cluster.clock.advance(10_000);
+  return cluster;
 }
 
-function sliceOf({ api }: Awaited<ReturnType<typeof withService>>) {
+function getSlice({ api }: Awaited<ReturnType<typeof createClusterWithService>>) {
   const { items } = api.list(Builtin.EndpointSlice, { labelSelector: 'kubernetes.io/service-name=a' });
   expect(items.length).toBeLessThanOrEqual(1);
   return items[0] as { endpoints?: { conditions: { ready: boolean } }[] | null; ports?: unknown } | undefined;
@@ -24,8 +24,8 @@ function sliceOf({ api }: Awaited<ReturnType<typeof withService>>) {
 
 describe('an EndpointSlice', () => {
   it('has the addresses of the Pods that its Service selects, and their port by its name', async () => {
-    const world = await withService();
-    const slice = sliceOf(world);
+    const cluster = await createClusterWithService();
+    const slice = getSlice(cluster);
     expect(slice?.ports).toEqual([{ name: 'http', port: 80, protocol: 'TCP' }]);
     expect(slice?.endpoints).toHaveLength(2);
     expect(slice?.endpoints?.[0]).toMatchObject({
@@ -37,28 +37,28 @@ describe('an EndpointSlice', () => {
   });
 
   it('says which are not ready, unless the Service wants them all the same', async () => {
-    const world = await withService();
-    world.behave(() => true, { neverReady: true });
-    for (const { metadata } of world.api.list(Builtin.Pod).items) world.api.delete(Builtin.Pod, metadata);
-    await world.clock.advance(60_000);
-    expect(sliceOf(world)?.endpoints?.map(({ conditions }) => conditions.ready)).toEqual([false, false]);
-    world.api.mergePatch(
+    const cluster = await createClusterWithService();
+    cluster.overridePodBehavior(() => true, { neverReady: true });
+    for (const { metadata } of cluster.api.list(Builtin.Pod).items) cluster.api.delete(Builtin.Pod, metadata);
+    await cluster.clock.advance(60_000);
+    expect(getSlice(cluster)?.endpoints?.map(({ conditions }) => conditions.ready)).toEqual([false, false]);
+    cluster.api.mergePatch(
       Builtin.Service,
       { name: 'a', namespace: 'default' },
       { spec: { publishNotReadyAddresses: true } },
     );
-    await world.clock.advance(1000);
-    expect(sliceOf(world)?.endpoints?.map(({ conditions }) => conditions.ready)).toEqual([true, true]);
+    await cluster.clock.advance(1000);
+    expect(getSlice(cluster)?.endpoints?.map(({ conditions }) => conditions.ready)).toEqual([true, true]);
   });
 
   it('goes with its Service, and comes back when somebody deletes it', async () => {
-    const world = await withService();
-    const { items } = world.api.list(Builtin.EndpointSlice);
-    world.api.delete(Builtin.EndpointSlice, items[0]!.metadata);
-    await world.clock.advance(1000);
-    expect(sliceOf(world)?.endpoints).toHaveLength(2);
-    world.api.delete(Builtin.Service, { name: 'a', namespace: 'default' });
-    await world.clock.advance(10_000);
-    expect(sliceOf(world)).toBeUndefined();
+    const cluster = await createClusterWithService();
+    const { items } = cluster.api.list(Builtin.EndpointSlice);
+    cluster.api.delete(Builtin.EndpointSlice, items[0]!.metadata);
+    await cluster.clock.advance(1000);
+    expect(getSlice(cluster)?.endpoints).toHaveLength(2);
+    cluster.api.delete(Builtin.Service, { name: 'a', namespace: 'default' });
+    await cluster.clock.advance(10_000);
+    expect(getSlice(cluster)).toBeUndefined();
   });
 });

@@ -1,37 +1,40 @@
 import { describe, expect, it } from 'vitest';
 import { Builtin, type KubeObject, type OwnerReference } from '../../kube/object.ts';
-import { definition, object, testWorld } from '../test-world.ts';
+import { buildCrd, buildObject, createTestCluster } from '../test-world.ts';
 
-function family(dependents: Record<string, Partial<OwnerReference>>, finalizers: Record<string, string[]> = {}) {
-  const world = testWorld();
-  const { api } = world;
-  const owner = api.create(Builtin.ConfigMap, object(Builtin.ConfigMap, 'owner'));
-  const ownedBy = (of: KubeObject, more: Partial<OwnerReference>): OwnerReference => ({
-    apiVersion: of.apiVersion,
-    kind: of.kind,
-    name: of.metadata.name,
-    uid: of.metadata.uid ?? '',
-    ...more,
+function createOwnerWithDependents(
+  dependents: Record<string, Partial<OwnerReference>>,
+  finalizers: Record<string, string[]> = {},
+) {
+  const cluster = createTestCluster();
+  const { api } = cluster;
+  const owner = api.create(Builtin.ConfigMap, buildObject(Builtin.ConfigMap, 'owner'));
+  const ownerReferenceTo = (target: KubeObject, overrides: Partial<OwnerReference>): OwnerReference => ({
+    apiVersion: target.apiVersion,
+    kind: target.kind,
+    name: target.metadata.name,
+    uid: target.metadata.uid ?? '',
+    ...overrides,
   });
-  for (const [name, more] of Object.entries(dependents)) {
-    const metadata = { ownerReferences: [ownedBy(owner, more)], finalizers: finalizers[name] ?? [] };
-    api.create(Builtin.Secret, object(Builtin.Secret, name, { metadata }));
+  for (const [name, overrides] of Object.entries(dependents)) {
+    const metadata = { ownerReferences: [ownerReferenceTo(owner, overrides)], finalizers: finalizers[name] ?? [] };
+    api.create(Builtin.Secret, buildObject(Builtin.Secret, name, { metadata }));
   }
   const names = () =>
     api.store
-      .contents('default')
-      .map(({ object: left }) => left.metadata.name)
-      .filter((name) => !OTHERS.has(name))
+      .listNamespace('default')
+      .map(({ object: remaining }) => remaining.metadata.name)
+      .filter((name) => !NAMESPACE_DEFAULT_OBJECTS.has(name))
       .sort();
-  return { ...world, owner, names, ownedBy };
+  return { ...cluster, owner, names, ownerReferenceTo };
 }
 
-const OTHERS = new Set(['default', 'kube-root-ca.crt']);
+const NAMESPACE_DEFAULT_OBJECTS = new Set(['default', 'kube-root-ca.crt']);
 const ownerRef = { name: 'owner', namespace: 'default' };
 
 describe('garbage collection', () => {
   it('in the background removes the owner at once and dependents soon after', async () => {
-    const { api, clock, names } = family({ a: {}, b: { blockOwnerDeletion: true } });
+    const { api, clock, names } = createOwnerWithDependents({ a: {}, b: { blockOwnerDeletion: true } });
     await clock.advance(10);
     api.delete(Builtin.ConfigMap, ownerRef, { propagationPolicy: 'Background' });
     expect(names()).toEqual(['a', 'b']);
@@ -40,7 +43,7 @@ describe('garbage collection', () => {
   });
 
   it('in the foreground keeps the owner until the blocking dependents are gone', async () => {
-    const { api, clock, names } = family(
+    const { api, clock, names } = createOwnerWithDependents(
       { a: { blockOwnerDeletion: true }, b: { blockOwnerDeletion: true } },
       { b: ['x/hold'] },
     );
@@ -55,7 +58,7 @@ describe('garbage collection', () => {
   });
 
   it('in the foreground does not wait for a dependent that does not block, but deletes it', async () => {
-    const { api, clock, names } = family({ a: {} }, { a: ['x/hold'] });
+    const { api, clock, names } = createOwnerWithDependents({ a: {} }, { a: ['x/hold'] });
     api.delete(Builtin.ConfigMap, ownerRef, { propagationPolicy: 'Foreground' });
     await clock.advance(100);
     expect(names()).toEqual(['a']);
@@ -63,7 +66,7 @@ describe('garbage collection', () => {
   });
 
   it('orphans: the dependents stay, without the reference', async () => {
-    const { api, clock, names } = family({ a: { controller: true } });
+    const { api, clock, names } = createOwnerWithDependents({ a: { controller: true } });
     api.delete(Builtin.ConfigMap, ownerRef, { propagationPolicy: 'Orphan' });
     expect(names()).toEqual(['a', 'owner']);
     await clock.advance(100);
@@ -72,21 +75,24 @@ describe('garbage collection', () => {
   });
 
   it('tells owners apart by uid, and removes what names one that is gone', async () => {
-    const { api, clock, names, owner, ownedBy } = family({});
+    const { api, clock, names, owner, ownerReferenceTo } = createOwnerWithDependents({});
     api.delete(Builtin.ConfigMap, ownerRef);
-    api.create(Builtin.ConfigMap, object(Builtin.ConfigMap, 'owner'));
-    api.create(Builtin.Secret, object(Builtin.Secret, 'late', { metadata: { ownerReferences: [ownedBy(owner, {})] } }));
+    api.create(Builtin.ConfigMap, buildObject(Builtin.ConfigMap, 'owner'));
+    api.create(
+      Builtin.Secret,
+      buildObject(Builtin.Secret, 'late', { metadata: { ownerReferences: [ownerReferenceTo(owner, {})] } }),
+    );
     await clock.advance(100);
     expect(names()).toEqual(['owner']);
   });
 
   it('removes what its owner leaves behind, though the definition of the owner went with it', async () => {
-    const { api, clock, names, ownedBy } = family({});
+    const { api, clock, names, ownerReferenceTo } = createOwnerWithDependents({});
     const widgets = { group: 'example.com', version: 'v1', kind: 'Widget', plural: 'widgets', namespaced: true };
-    api.create(Builtin.CustomResourceDefinition, definition('widgets', 'Widget'));
-    const widget = api.create(widgets, object(widgets, 'w'));
-    const ownerReferences = [ownedBy(widget, { controller: true, blockOwnerDeletion: true })];
-    api.create(Builtin.Secret, object(Builtin.Secret, 'made', { metadata: { ownerReferences } }));
+    api.create(Builtin.CustomResourceDefinition, buildCrd('widgets', 'Widget'));
+    const widget = api.create(widgets, buildObject(widgets, 'w'));
+    const ownerReferences = [ownerReferenceTo(widget, { controller: true, blockOwnerDeletion: true })];
+    api.create(Builtin.Secret, buildObject(Builtin.Secret, 'made', { metadata: { ownerReferences } }));
     await clock.advance(10);
     api.delete(Builtin.CustomResourceDefinition, { name: 'widgets.example.com' });
     await clock.advance(100);
@@ -94,10 +100,10 @@ describe('garbage collection', () => {
   });
 
   it('keeps what has another owner, and drops the reference to the one that is gone', async () => {
-    const { api, clock, names, owner, ownedBy } = family({});
-    const other = api.create(Builtin.ConfigMap, object(Builtin.ConfigMap, 'other'));
-    const ownerReferences = [ownedBy(owner, {}), ownedBy(other, {})];
-    api.create(Builtin.Secret, object(Builtin.Secret, 'shared', { metadata: { ownerReferences } }));
+    const { api, clock, names, owner, ownerReferenceTo } = createOwnerWithDependents({});
+    const other = api.create(Builtin.ConfigMap, buildObject(Builtin.ConfigMap, 'other'));
+    const ownerReferences = [ownerReferenceTo(owner, {}), ownerReferenceTo(other, {})];
+    api.create(Builtin.Secret, buildObject(Builtin.Secret, 'shared', { metadata: { ownerReferences } }));
     api.delete(Builtin.ConfigMap, ownerRef);
     await clock.advance(100);
     expect(names()).toEqual(['other', 'shared']);

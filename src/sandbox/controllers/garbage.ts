@@ -1,35 +1,36 @@
 import type { KubeObject, OwnerReference, ResourceType } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { FOREGROUND, ORPHAN } from '../api/deletion.ts';
-import { Controller } from './controller.ts';
+import { FOREGROUND_DELETION_FINALIZER, ORPHAN_FINALIZER } from '../api/deletion.ts';
+import { SimulatedController } from './controller.ts';
 
 /**
  * The garbage collector: deletes what has owners but none that exists, waits for blocking dependents of an owner that
  * is deleted in the foreground, and frees the dependents of one that orphans them. Keys are uids.
  */
-export function startGarbageCollector(api: SandboxApi, delayMs: () => number): Controller {
-  const absent = new Absent();
-  return new Controller({ api, delayMs, reconcile: (uid) => collect(api, absent, uid) }).on(
+export function startGarbageCollector(api: SandboxApi, delayMs: () => number): SimulatedController {
+  const absentOwners = new AbsentOwnerCache();
+  return new SimulatedController({ api, delayMs, reconcile: (uid) => collect(api, absentOwners, uid) }).on(
     undefined,
     ({ type, object, previous }) => {
       const uid = uidOf(object);
       const { ownerReferences = [], finalizers, deletionTimestamp } = object.metadata;
       const before = previous?.metadata;
       if (type === 'DELETED') {
-        absent.add(uid);
-        return [...goingOwners(api, before?.ownerReferences), ...api.store.dependents(uid).map(uidOf)];
+        absentOwners.add(uid);
+        return [...terminatingOwnerUids(api, before?.ownerReferences), ...api.store.dependents(uid).map(uidOf)];
       }
       const keys: string[] = [];
       if (before?.ownerReferences !== object.metadata.ownerReferences) {
-        keys.push(...goingOwners(api, before?.ownerReferences));
-        if (ownerReferences.some((owner) => stateOf(api, absent, object, owner) !== 'solid')) keys.push(uid);
+        keys.push(...terminatingOwnerUids(api, before?.ownerReferences));
+        if (ownerReferences.some((owner) => classifyOwner(api, absentOwners, object, owner) !== 'solid'))
+          keys.push(uid);
       }
       if (
         deletionTimestamp !== undefined &&
         (before?.deletionTimestamp === undefined || before.finalizers !== finalizers)
       ) {
         keys.push(uid);
-        if (isForeground(object)) keys.push(...api.store.dependents(uid).map(uidOf));
+        if (hasForegroundFinalizer(object)) keys.push(...api.store.dependents(uid).map(uidOf));
       }
       return keys;
     },
@@ -37,7 +38,7 @@ export function startGarbageCollector(api: SandboxApi, delayMs: () => number): C
 }
 
 /** Uids of owners that were seen to go; as many as the real collector remembers. */
-class Absent {
+class AbsentOwnerCache {
   readonly #uids = new Set<string>();
 
   add(uid: string): void {
@@ -51,22 +52,22 @@ class Absent {
   }
 }
 
-function collect(api: SandboxApi, absent: Absent, uid: string): void {
+function collect(api: SandboxApi, absentOwners: AbsentOwnerCache, uid: string): void {
   const object = api.store.byUid(uid);
   if (object === undefined) return;
   const type = api.registry.byKind(object.apiVersion, object.kind);
   if (type === undefined) return;
-  if (isGoing(object)) {
-    if (isForeground(object)) finishForeground(api, absent, type, object);
-    else if (object.metadata.finalizers?.includes(ORPHAN) === true) orphan(api, type, object);
+  if (isBeingDeleted(object)) {
+    if (hasForegroundFinalizer(object)) finishForegroundDeletion(api, absentOwners, type, object);
+    else if (object.metadata.finalizers?.includes(ORPHAN_FINALIZER) === true) orphanDependents(api, type, object);
     return;
   }
   const owners = object.metadata.ownerReferences ?? [];
   if (owners.length === 0) return;
-  const states = owners.map((owner) => stateOf(api, absent, object, owner));
+  const states = owners.map((owner) => classifyOwner(api, absentOwners, object, owner));
   if (states.includes('solid')) {
     if (states.every((state) => state === 'solid')) return;
-    setOwners(
+    setOwnerReferences(
       api,
       type,
       object,
@@ -77,8 +78,8 @@ function collect(api: SandboxApi, absent: Absent, uid: string): void {
   const preconditions = { uid };
   if (states.includes('waiting') && api.store.dependents(uid).length > 0) {
     // Each waits for the other: the one that is seen second does not block.
-    if (api.store.dependents(uid).some((dependent) => isGoing(dependent) && isForeground(dependent))) {
-      setOwners(
+    if (api.store.dependents(uid).some((dependent) => isBeingDeleted(dependent) && hasForegroundFinalizer(dependent))) {
+      setOwnerReferences(
         api,
         type,
         object,
@@ -88,78 +89,93 @@ function collect(api: SandboxApi, absent: Absent, uid: string): void {
     api.delete(type, object.metadata, { preconditions, propagationPolicy: 'Foreground' });
     return;
   }
-  const policy = object.metadata.finalizers?.includes(ORPHAN) === true ? 'Orphan' : 'Background';
+  const policy = object.metadata.finalizers?.includes(ORPHAN_FINALIZER) === true ? 'Orphan' : 'Background';
   api.delete(type, object.metadata, { preconditions, propagationPolicy: policy });
 }
 
 /** solid: it exists; waiting: it exists, and is deleted in the foreground; absent: nothing of that name and uid. */
-function stateOf(
+function classifyOwner(
   api: SandboxApi,
-  absent: Absent,
+  absentOwners: AbsentOwnerCache,
   object: KubeObject,
   owner: OwnerReference,
 ): 'solid' | 'waiting' | 'absent' {
   const type = api.registry.byKind(owner.apiVersion, owner.kind);
   // An owner of an unknown kind cannot be looked up: the real collector keeps the object and tries again, unless it has
   // seen the owner go, as it does when a definition goes with all of its objects.
-  if (type === undefined) return absent.has(owner.uid) ? 'absent' : 'solid';
+  if (type === undefined) return absentOwners.has(owner.uid) ? 'absent' : 'solid';
   const { namespace } = object.metadata;
-  const found = api.find(
+  const liveOwner = api.find(
     type,
     type.namespaced && namespace !== undefined ? { name: owner.name, namespace } : { name: owner.name },
   );
-  if (found?.metadata.uid !== owner.uid) return 'absent';
-  return isGoing(found) && isForeground(found) ? 'waiting' : 'solid';
+  if (liveOwner?.metadata.uid !== owner.uid) return 'absent';
+  return isBeingDeleted(liveOwner) && hasForegroundFinalizer(liveOwner) ? 'waiting' : 'solid';
 }
 
-function finishForeground(api: SandboxApi, absent: Absent, type: ResourceType, object: KubeObject): void {
+function finishForegroundDeletion(
+  api: SandboxApi,
+  absentOwners: AbsentOwnerCache,
+  type: ResourceType,
+  object: KubeObject,
+): void {
   const { uid = '' } = object.metadata;
-  const blocking = api.store.dependents(uid).filter((dependent) => blocks(dependent, uid));
+  const blocking = api.store.dependents(uid).filter((dependent) => blocksOwnerDeletion(dependent, uid));
   if (blocking.length === 0) {
-    dropFinalizer(api, type, object, FOREGROUND);
+    removeObjectFinalizer(api, type, object, FOREGROUND_DELETION_FINALIZER);
     return;
   }
-  for (const dependent of blocking) if (!isGoing(dependent)) collect(api, absent, uidOf(dependent));
+  for (const dependent of blocking) if (!isBeingDeleted(dependent)) collect(api, absentOwners, uidOf(dependent));
 }
 
-function orphan(api: SandboxApi, type: ResourceType, object: KubeObject): void {
+function orphanDependents(api: SandboxApi, type: ResourceType, object: KubeObject): void {
   const { uid = '' } = object.metadata;
   for (const dependent of api.store.dependents(uid)) {
     const dependentType = api.registry.byKind(dependent.apiVersion, dependent.kind);
-    const kept = (dependent.metadata.ownerReferences ?? []).filter((owner) => owner.uid !== uid);
-    if (dependentType !== undefined) setOwners(api, dependentType, dependent, kept);
+    const remaining = (dependent.metadata.ownerReferences ?? []).filter((owner) => owner.uid !== uid);
+    if (dependentType !== undefined) setOwnerReferences(api, dependentType, dependent, remaining);
   }
-  dropFinalizer(api, type, object, ORPHAN);
+  removeObjectFinalizer(api, type, object, ORPHAN_FINALIZER);
 }
 
-function setOwners(api: SandboxApi, type: ResourceType, object: KubeObject, ownerReferences: OwnerReference[]): void {
+function setOwnerReferences(
+  api: SandboxApi,
+  type: ResourceType,
+  object: KubeObject,
+  ownerReferences: OwnerReference[],
+): void {
   api.update(type, object.metadata, (live) => ({ ...live, metadata: { ...live.metadata, ownerReferences } }));
 }
 
-export function dropFinalizer(api: SandboxApi, type: ResourceType, object: KubeObject, finalizer: string): void {
+export function removeObjectFinalizer(
+  api: SandboxApi,
+  type: ResourceType,
+  object: KubeObject,
+  finalizer: string,
+): void {
   api.update(type, object.metadata, (live) => ({
     ...live,
     metadata: { ...live.metadata, finalizers: (live.metadata.finalizers ?? []).filter((item) => item !== finalizer) },
   }));
 }
 
-function blocks(dependent: KubeObject, uid: string): boolean {
+function blocksOwnerDeletion(dependent: KubeObject, uid: string): boolean {
   return (
     dependent.metadata.ownerReferences?.some((owner) => owner.uid === uid && owner.blockOwnerDeletion === true) === true
   );
 }
 
 /** Owners in their deletion, which may wait for a dependent that has just changed. */
-function goingOwners(api: SandboxApi, owners: readonly OwnerReference[] = []): string[] {
-  return owners.flatMap(({ uid }) => (isGoing(api.store.byUid(uid)) ? [uid] : []));
+function terminatingOwnerUids(api: SandboxApi, owners: readonly OwnerReference[] = []): string[] {
+  return owners.flatMap(({ uid }) => (isBeingDeleted(api.store.byUid(uid)) ? [uid] : []));
 }
 
-function isGoing(object: KubeObject | undefined): boolean {
+function isBeingDeleted(object: KubeObject | undefined): boolean {
   return object?.metadata.deletionTimestamp !== undefined;
 }
 
-function isForeground(object: KubeObject): boolean {
-  return object.metadata.finalizers?.includes(FOREGROUND) === true;
+function hasForegroundFinalizer(object: KubeObject): boolean {
+  return object.metadata.finalizers?.includes(FOREGROUND_DELETION_FINALIZER) === true;
 }
 
 function uidOf(object: KubeObject): string {

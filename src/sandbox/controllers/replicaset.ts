@@ -1,84 +1,94 @@
 import { ApiError } from '../../kube/errors.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { timestamp } from '../api/deletion.ts';
+import { formatTimestamp } from '../api/deletion.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
-import { hasLabels } from '../store/selector.ts';
-import { keyOf } from '../store/store.ts';
-import { claim, Controller, controllerOf, own, refFrom } from './controller.ts';
-import { createPod, isActive, isReady, phaseOf, withoutZeros } from './pods.ts';
+import { matchesLabelSelector } from '../store/selector.ts';
+import { objectStoreKey } from '../store/store.ts';
+import { claimObjects, SimulatedController, enqueueOwner, enqueueObject, objectRefFromKey } from './controller.ts';
+import { createPodFromTemplate, isPodActive, isPodReady, getPodPhase, omitZeroValues } from './pods.ts';
 
 /** Keeps as many Pods as a ReplicaSet asks for. */
-export function startReplicaSets(api: SandboxApi, delayMs: () => number): Controller {
-  return new Controller({ api, delayMs, reconcile: (key) => reconcile(api, key) })
-    .on(Builtin.ReplicaSet, own)
-    .on(Builtin.Pod, controllerOf('ReplicaSet'));
+export function startReplicaSetController(api: SandboxApi, delayMs: () => number): SimulatedController {
+  return new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key) })
+    .on(Builtin.ReplicaSet, enqueueObject)
+    .on(Builtin.Pod, enqueueOwner('ReplicaSet'));
 }
 
 function reconcile(api: SandboxApi, key: string): void {
-  const set = api.find(Builtin.ReplicaSet, refFrom(key));
-  if (set === undefined) return;
-  const spec = recordAt(set, 'spec');
-  const pods = claim(api, Builtin.Pod, Builtin.ReplicaSet, set, (pod) => hasLabels(pod, spec['selector'])).filter(
-    isActive,
-  );
-  const wanted = Number(spec['replicas']);
-  if (set.metadata.deletionTimestamp === undefined) {
+  const replicaSet = api.find(Builtin.ReplicaSet, objectRefFromKey(key));
+  if (replicaSet === undefined) return;
+  const spec = recordAt(replicaSet, 'spec');
+  const pods = claimObjects(api, Builtin.Pod, Builtin.ReplicaSet, replicaSet, (pod) =>
+    matchesLabelSelector(pod, spec['selector']),
+  ).filter(isPodActive);
+  const desired = Number(spec['replicas']);
+  if (replicaSet.metadata.deletionTimestamp === undefined) {
     try {
-      scale(api, set, pods, wanted);
+      scale(api, replicaSet, pods, desired);
       writeStatus(api, key, []);
     } catch (error) {
-      writeStatus(api, key, failureOf(error, recordsAt(set, 'status', 'conditions'), api.clock.now()));
+      writeStatus(api, key, failureConditions(error, recordsAt(replicaSet, 'status', 'conditions'), api.clock.now()));
       throw error;
     }
   } else {
-    writeStatus(api, key, recordsAt(set, 'status', 'conditions'));
+    writeStatus(api, key, recordsAt(replicaSet, 'status', 'conditions'));
   }
 }
 
 /** That Pods are not let in; the first refusal stays until there is none. */
-function failureOf(error: unknown, known: readonly JsonObject[], now: number): readonly JsonObject[] {
+function failureConditions(error: unknown, existing: readonly JsonObject[], now: number): readonly JsonObject[] {
   if (!(error instanceof ApiError)) return [];
-  if (known.length > 0) return known;
+  if (existing.length > 0) return existing;
   const { message } = error;
-  const lastTransitionTime = timestamp(now);
-  return [{ type: REPLICA_FAILURE, status: 'True', reason: 'FailedCreate', message, lastTransitionTime }];
+  const lastTransitionTime = formatTimestamp(now);
+  return [{ type: REPLICA_FAILURE_CONDITION, status: 'True', reason: 'FailedCreate', message, lastTransitionTime }];
 }
 
-export const REPLICA_FAILURE = 'ReplicaFailure';
+export const REPLICA_FAILURE_CONDITION = 'ReplicaFailure';
 
-function scale(api: SandboxApi, set: KubeObject, pods: readonly KubeObject[], wanted: number): void {
-  for (let missing = wanted - pods.length; missing > 0; missing--) {
-    createPod(api, Builtin.ReplicaSet, set, { generateName: `${set.metadata.name}-` }, (template) => ({
-      metadata: recordAt(template, 'metadata'),
-      spec: recordAt(template, 'spec'),
-    }));
+function scale(api: SandboxApi, replicaSet: KubeObject, pods: readonly KubeObject[], desired: number): void {
+  for (let missing = desired - pods.length; missing > 0; missing--) {
+    createPodFromTemplate(
+      api,
+      Builtin.ReplicaSet,
+      replicaSet,
+      { generateName: `${replicaSet.metadata.name}-` },
+      (template) => ({
+        metadata: recordAt(template, 'metadata'),
+        spec: recordAt(template, 'spec'),
+      }),
+    );
   }
   // The least useful goes first: not bound, then not running, then not ready, then the youngest.
-  const ranked = [...pods].sort((a, b) => rank(a) - rank(b) || (keyOf(a) < keyOf(b) ? 1 : -1));
-  for (const pod of ranked.slice(0, Math.max(0, pods.length - wanted))) api.delete(Builtin.Pod, pod.metadata);
+  const ranked = [...pods].sort(
+    (a, b) => deletionRank(a) - deletionRank(b) || (objectStoreKey(a) < objectStoreKey(b) ? 1 : -1),
+  );
+  for (const pod of ranked.slice(0, Math.max(0, pods.length - desired))) api.delete(Builtin.Pod, pod.metadata);
 }
 
-function rank(pod: KubeObject): number {
+function deletionRank(pod: KubeObject): number {
   if (recordAt(pod, 'spec')['nodeName'] === undefined) return 0;
-  if (phaseOf(pod) !== 'Running') return 1;
-  return isReady(pod) ? 3 : 2;
+  if (getPodPhase(pod) !== 'Running') return 1;
+  return isPodReady(pod) ? 3 : 2;
 }
 
 function writeStatus(api: SandboxApi, key: string, conditions: readonly JsonObject[]): void {
-  const set = api.find(Builtin.ReplicaSet, refFrom(key));
-  if (set === undefined) return;
-  const pods = api.store.dependents(set.metadata.uid ?? '').filter((pod) => pod.kind === 'Pod' && isActive(pod));
-  const ready = pods.filter(isReady).length;
+  const replicaSet = api.find(Builtin.ReplicaSet, objectRefFromKey(key));
+  if (replicaSet === undefined) return;
+  const pods = api.store
+    .dependents(replicaSet.metadata.uid ?? '')
+    .filter((pod) => pod.kind === 'Pod' && isPodActive(pod));
+  const ready = pods.filter(isPodReady).length;
   const status = {
     replicas: pods.length,
     ...(conditions.length === 0 ? {} : { conditions }),
-    ...withoutZeros({
+    ...omitZeroValues({
       fullyLabeledReplicas: pods.length,
       readyReplicas: ready,
       availableReplicas: ready,
-      observedGeneration: set.metadata.generation,
+      observedGeneration: replicaSet.metadata.generation,
     }),
   };
-  api.update(Builtin.ReplicaSet, set.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
+  api.update(Builtin.ReplicaSet, replicaSet.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
 }

@@ -1,59 +1,64 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
-import { quantityValue } from '../../kube/quantity.ts';
+import { parseQuantity } from '../../kube/quantity.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
-import { isFinished } from './pods.ts';
+import { isPodFinished } from './pods.ts';
 
 /** Amounts by resource: `cpu`, `memory`, `pods` … */
-type Amounts = Record<string, number>;
+type ResourceAmounts = Record<string, number>;
 
 /** What the Pods on each node hold of it, until they have ended or gone. */
-export function heldOnNodes(api: SandboxApi): ReadonlyMap<string, Amounts> {
-  const held = new Map<string, Amounts>();
+export function requestedResourcesByNode(api: SandboxApi): ReadonlyMap<string, ResourceAmounts> {
+  const requested = new Map<string, ResourceAmounts>();
   for (const pod of api.store.list(Builtin.Pod)) {
     const { nodeName } = recordAt(pod, 'spec');
-    if (typeof nodeName === 'string' && !isFinished(pod)) held.set(nodeName, sum(held.get(nodeName), requestsOf(pod)));
+    if (typeof nodeName === 'string' && !isPodFinished(pod))
+      requested.set(nodeName, sum(requested.get(nodeName), requestsOf(pod)));
   }
-  return held;
+  return requested;
 }
 
 /** What a node has too little of for the Pod, in the scheduler's words. */
-export function shortagesFor(pod: KubeObject, node: KubeObject, held: Amounts = {}): string[] {
-  const has = recordAt(node, 'status', 'allocatable');
+export function findInsufficientResources(
+  pod: KubeObject,
+  node: KubeObject,
+  requested: ResourceAmounts = {},
+): string[] {
+  const allocatable = recordAt(node, 'status', 'allocatable');
   return Object.entries(requestsOf(pod))
-    .filter(([name, amount]) => amount > 0 && (quantityValue(has[name]) ?? 0) < (held[name] ?? 0) + amount)
+    .filter(([name, amount]) => amount > 0 && (parseQuantity(allocatable[name]) ?? 0) < (requested[name] ?? 0) + amount)
     .map(([name]) => (name === 'pods' ? 'Too many pods' : `Insufficient ${name}`));
 }
 
 /** Its containers run together, those of its beginning one by one before them. */
-function requestsOf(pod: KubeObject): Amounts {
+function requestsOf(pod: KubeObject): ResourceAmounts {
   const spec = recordAt(pod, 'spec');
-  const known = REQUESTS.get(spec);
-  if (known !== undefined) return known;
-  const ofAll = (field: string): Amounts[] =>
-    recordsAt(spec, field).map((container) => amountsIn(recordAt(container, 'resources', 'requests')));
-  const together = ofAll('containers').reduce(sum, {});
-  const most = ofAll('initContainers').reduce(max, together);
-  const requests = { ...sum(most, amountsIn(recordAt(spec, 'overhead'))), pods: 1 };
-  REQUESTS.set(spec, requests);
+  const cached = REQUESTS_CACHE.get(spec);
+  if (cached !== undefined) return cached;
+  const requestsIn = (field: string): ResourceAmounts[] =>
+    recordsAt(spec, field).map((container) => parseAmounts(recordAt(container, 'resources', 'requests')));
+  const containerTotal = requestsIn('containers').reduce(sum, {});
+  const peak = requestsIn('initContainers').reduce(max, containerTotal);
+  const requests = { ...sum(peak, parseAmounts(recordAt(spec, 'overhead'))), pods: 1 };
+  REQUESTS_CACHE.set(spec, requests);
   return requests;
 }
 
-const REQUESTS = new WeakMap<JsonObject, Amounts>();
+const REQUESTS_CACHE = new WeakMap<JsonObject, ResourceAmounts>();
 
-function amountsIn(quantities: JsonObject): Amounts {
-  return Object.fromEntries(Object.entries(quantities).map(([name, text]) => [name, quantityValue(text) ?? 0]));
+function parseAmounts(quantities: JsonObject): ResourceAmounts {
+  return Object.fromEntries(Object.entries(quantities).map(([name, text]) => [name, parseQuantity(text) ?? 0]));
 }
 
-function sum(a: Amounts = {}, b: Amounts = {}): Amounts {
-  return joined(a, b, (x, y) => x + y);
+function sum(a: ResourceAmounts = {}, b: ResourceAmounts = {}): ResourceAmounts {
+  return combine(a, b, (x, y) => x + y);
 }
 
-function max(a: Amounts, b: Amounts): Amounts {
-  return joined(a, b, Math.max);
+function max(a: ResourceAmounts, b: ResourceAmounts): ResourceAmounts {
+  return combine(a, b, Math.max);
 }
 
-function joined(a: Amounts, b: Amounts, join: (x: number, y: number) => number): Amounts {
+function combine(a: ResourceAmounts, b: ResourceAmounts, operation: (x: number, y: number) => number): ResourceAmounts {
   const names = new Set([...Object.keys(a), ...Object.keys(b)]);
-  return Object.fromEntries([...names].map((name) => [name, join(a[name] ?? 0, b[name] ?? 0)]));
+  return Object.fromEntries([...names].map((name) => [name, operation(a[name] ?? 0, b[name] ?? 0)]));
 }

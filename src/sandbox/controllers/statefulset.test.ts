@@ -1,51 +1,51 @@
 import { describe, expect, it } from 'vitest';
 import { Builtin } from '../../kube/object.ts';
 import { recordAt, recordsAt } from '../json.ts';
-import { statefulSet, status, template, testWorld } from '../test-world.ts';
+import { buildStatefulSet, getStatus, buildPodTemplate, createTestCluster } from '../test-world.ts';
 
 const ref = { name: 'db', namespace: 'default' };
 
-function cluster(spec: object = {}) {
-  const world = testWorld();
-  world.api.create(Builtin.StatefulSet, statefulSet('db', spec));
+function createClusterWithStatefulSet(spec: object = {}) {
+  const cluster = createTestCluster();
+  cluster.api.create(Builtin.StatefulSet, buildStatefulSet('db', spec));
   const log: string[] = [];
-  world.api.store.subscribe(Builtin.Pod, ({ type, object }) => {
+  cluster.api.store.subscribe(Builtin.Pod, ({ type, object }) => {
     if (type !== 'MODIFIED') log.push(`${type} ${object.metadata.name}`);
   });
-  const names = () => world.api.list(Builtin.Pod).items.map((pod) => pod.metadata.name);
-  const claims = () => world.api.list(Builtin.PersistentVolumeClaim).items;
-  const find = () => world.api.get(Builtin.StatefulSet, ref);
+  const names = () => cluster.api.list(Builtin.Pod).items.map((pod) => pod.metadata.name);
+  const claims = () => cluster.api.list(Builtin.PersistentVolumeClaim).items;
+  const getStatefulSet = () => cluster.api.get(Builtin.StatefulSet, ref);
   const setImage = (image: string) =>
-    world.api.mergePatch(Builtin.StatefulSet, ref, {
-      spec: { template: template('db', { containers: [{ name: 'main', image }] }) },
+    cluster.api.mergePatch(Builtin.StatefulSet, ref, {
+      spec: { template: buildPodTemplate('db', { containers: [{ name: 'main', image }] }) },
     });
-  return { ...world, log, names, claims, find, setImage };
+  return { ...cluster, log, names, claims, getStatefulSet, setImage };
 }
 
 describe('StatefulSet', () => {
   it('starts its Pods one after the other, each with its claim', async () => {
-    const { behave, clock, names, claims, find } = cluster({ replicas: 3 });
-    const undo = behave((pod) => pod.metadata.name === 'db-1', { neverReady: true });
+    const { overridePodBehavior, clock, names, claims, getStatefulSet } = createClusterWithStatefulSet({ replicas: 3 });
+    const undo = overridePodBehavior((pod) => pod.metadata.name === 'db-1', { neverReady: true });
     await clock.advance(100);
     expect(names()).toEqual(['db-0', 'db-1']);
     undo();
     await clock.advance(100);
     expect(names()).toEqual(['db-0', 'db-1', 'db-2']);
-    expect(claims().map((claim) => [claim.metadata.name, status(claim)['phase'], claim.metadata.labels])).toEqual(
+    expect(claims().map((claim) => [claim.metadata.name, getStatus(claim)['phase'], claim.metadata.labels])).toEqual(
       [0, 1, 2].map((n) => [`data-db-${n}`, 'Bound', { app: 'db' }]),
     );
-    expect(status(find())).toMatchObject({
+    expect(getStatus(getStatefulSet())).toMatchObject({
       observedGeneration: 1,
       replicas: 3,
       readyReplicas: 3,
       currentReplicas: 3,
       updatedReplicas: 3,
     });
-    expect(status(find())['currentRevision']).toBe(status(find())['updateRevision']);
+    expect(getStatus(getStatefulSet())['currentRevision']).toBe(getStatus(getStatefulSet())['updateRevision']);
   });
 
   it('scales down from the highest, and keeps the claims, also when it is deleted', async () => {
-    const { api, clock, names, claims, log } = cluster({ replicas: 3 });
+    const { api, clock, names, claims, log } = createClusterWithStatefulSet({ replicas: 3 });
     await clock.advance(200);
     log.length = 0;
     api.mergePatch(Builtin.StatefulSet, ref, { spec: { replicas: 1 } });
@@ -58,18 +58,18 @@ describe('StatefulSet', () => {
   });
 
   it('rolls from the highest ordinal, one at a time', async () => {
-    const { clock, find, log, setImage } = cluster();
+    const { clock, getStatefulSet, log, setImage } = createClusterWithStatefulSet();
     await clock.advance(200);
     log.length = 0;
     setImage('registry/main:2');
     await clock.advance(200);
     expect(log).toEqual(['DELETED db-1', 'ADDED db-1', 'DELETED db-0', 'ADDED db-0']);
-    expect(status(find())).toMatchObject({ observedGeneration: 2, updatedReplicas: 2, readyReplicas: 2 });
-    expect(status(find())['currentRevision']).toBe(status(find())['updateRevision']);
+    expect(getStatus(getStatefulSet())).toMatchObject({ observedGeneration: 2, updatedReplicas: 2, readyReplicas: 2 });
+    expect(getStatus(getStatefulSet())['currentRevision']).toBe(getStatus(getStatefulSet())['updateRevision']);
   });
 
   it('does not mend a broken Pod by a new template until somebody deletes it', async () => {
-    const { api, clock, find, setImage } = cluster({ replicas: 1 });
+    const { api, clock, getStatefulSet, setImage } = createClusterWithStatefulSet({ replicas: 1 });
     await clock.advance(200);
     setImage('registry/main:missing');
     await clock.advance(200);
@@ -78,14 +78,14 @@ describe('StatefulSet', () => {
     expect(
       recordsAt(api.get(Builtin.Pod, { name: 'db-0', namespace: 'default' }), 'spec', 'containers')[0]?.['image'],
     ).toBe('registry/main:missing');
-    expect(status(find())['readyReplicas']).toBeUndefined();
+    expect(getStatus(getStatefulSet())['readyReplicas']).toBeUndefined();
     api.delete(Builtin.Pod, { name: 'db-0', namespace: 'default' });
     await clock.advance(200);
-    expect(status(find())).toMatchObject({ readyReplicas: 1, updatedReplicas: 1 });
+    expect(getStatus(getStatefulSet())).toMatchObject({ readyReplicas: 1, updatedReplicas: 1 });
   });
 
   it('adopts the Pods of its orphaning predecessor, without restarting them', async () => {
-    const { api, clock, find } = cluster();
+    const { api, clock, getStatefulSet } = createClusterWithStatefulSet();
     await clock.advance(200);
     const uids = () => api.list(Builtin.Pod).items.map((pod) => pod.metadata.uid);
     const before = uids();
@@ -96,21 +96,24 @@ describe('StatefulSet', () => {
       metadata: { name: 'data' },
       spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '2Gi' } } },
     };
-    api.create(Builtin.StatefulSet, statefulSet('db', { volumeClaimTemplates: [bigger] }));
+    api.create(Builtin.StatefulSet, buildStatefulSet('db', { volumeClaimTemplates: [bigger] }));
     await clock.advance(200);
     expect(uids()).toEqual(before);
-    expect(recordAt(find(), 'status')).toMatchObject({ replicas: 2, readyReplicas: 2, updatedReplicas: 2 });
+    expect(recordAt(getStatefulSet(), 'status')).toMatchObject({ replicas: 2, readyReplicas: 2, updatedReplicas: 2 });
   });
 
   it('makes and ends all at once with Parallel, and replaces none by itself with OnDelete', async () => {
-    const together = { podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } };
-    const { api, behave, clock, names, find, log, setImage } = cluster({ replicas: 3, ...together });
-    const undo = behave(() => true, { neverReady: true });
+    const parallelSpec = { podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } };
+    const { api, overridePodBehavior, clock, names, getStatefulSet, log, setImage } = createClusterWithStatefulSet({
+      replicas: 3,
+      ...parallelSpec,
+    });
+    const undo = overridePodBehavior(() => true, { neverReady: true });
     await clock.advance(100);
     expect(names()).toEqual(['db-0', 'db-1', 'db-2']);
     undo();
     await clock.advance(100);
-    const first = status(find())['currentRevision'];
+    const initialRevision = getStatus(getStatefulSet())['currentRevision'];
     log.length = 0;
     setImage('registry/main:2');
     await clock.advance(200);
@@ -118,7 +121,11 @@ describe('StatefulSet', () => {
     api.delete(Builtin.Pod, { name: 'db-1', namespace: 'default' });
     await clock.advance(200);
     expect(log).toEqual(['DELETED db-1', 'ADDED db-1']);
-    expect(status(find())).toMatchObject({ readyReplicas: 3, updatedReplicas: 1, currentRevision: first });
+    expect(getStatus(getStatefulSet())).toMatchObject({
+      readyReplicas: 3,
+      updatedReplicas: 1,
+      currentRevision: initialRevision,
+    });
     api.mergePatch(Builtin.StatefulSet, ref, { spec: { replicas: 1 } });
     await clock.advance(10);
     expect(names()).toEqual(['db-0']);

@@ -1,18 +1,18 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
-import { quantityValue } from '../../kube/quantity.ts';
-import { CLAIM_PROTECTION } from '../api/admission.ts';
+import { parseQuantity } from '../../kube/quantity.ts';
+import { PVC_PROTECTION_FINALIZER } from '../api/admission.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
-import { Controller, own, refFrom } from './controller.ts';
-import { warn } from './events.ts';
-import { dropFinalizer } from './garbage.ts';
+import { SimulatedController, enqueueObject, objectRefFromKey } from './controller.ts';
+import { recordWarningEvent } from './events.ts';
+import { removeObjectFinalizer } from './garbage.ts';
 
 /** Binds claims to volumes of their class, grows them, and keeps one that is deleted while a Pod uses it. */
-export function startVolumes(api: SandboxApi, delayMs: () => number): Controller {
-  return new Controller({ api, delayMs, reconcile: (key) => reconcile(api, key) })
-    .on(Builtin.PersistentVolumeClaim, own)
+export function startVolumeController(api: SandboxApi, delayMs: () => number): SimulatedController {
+  return new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key) })
+    .on(Builtin.PersistentVolumeClaim, enqueueObject)
     .on(Builtin.Pod, ({ type, object }) =>
-      type === 'DELETED' ? claimsOf(object).map((name) => `${object.metadata.namespace ?? ''}/${name}`) : [],
+      type === 'DELETED' ? pvcNamesOf(object).map((name) => `${object.metadata.namespace ?? ''}/${name}`) : [],
     )
     .on(Builtin.StorageClass, () =>
       api.store
@@ -23,7 +23,7 @@ export function startVolumes(api: SandboxApi, delayMs: () => number): Controller
 }
 
 /** The names of the claims that a Pod mounts. */
-export function claimsOf(pod: KubeObject): string[] {
+export function pvcNamesOf(pod: KubeObject): string[] {
   return recordsAt(pod, 'spec', 'volumes').flatMap((volume) => {
     const name = recordAt(volume, 'persistentVolumeClaim')['claimName'];
     return typeof name === 'string' ? [name] : [];
@@ -31,13 +31,15 @@ export function claimsOf(pod: KubeObject): string[] {
 }
 
 function reconcile(api: SandboxApi, key: string): void {
-  const claim = api.find(Builtin.PersistentVolumeClaim, refFrom(key));
+  const claim = api.find(Builtin.PersistentVolumeClaim, objectRefFromKey(key));
   if (claim === undefined) return;
   const { name, namespace = '', deletionTimestamp, finalizers } = claim.metadata;
   if (deletionTimestamp !== undefined) {
-    const isUsed = api.store.contents(namespace).some(({ object }) => object.kind === 'Pod' && uses(object, name));
-    if (!isUsed && finalizers?.includes(CLAIM_PROTECTION) === true) {
-      dropFinalizer(api, Builtin.PersistentVolumeClaim, claim, CLAIM_PROTECTION);
+    const isUsed = api.store
+      .listNamespace(namespace)
+      .some(({ object }) => object.kind === 'Pod' && usesClaim(object, name));
+    if (!isUsed && finalizers?.includes(PVC_PROTECTION_FINALIZER) === true) {
+      removeObjectFinalizer(api, Builtin.PersistentVolumeClaim, claim, PVC_PROTECTION_FINALIZER);
     }
     return;
   }
@@ -45,24 +47,24 @@ function reconcile(api: SandboxApi, key: string): void {
   // A claim whose volume is lost never gets another.
   if (status['phase'] === 'Lost') return;
   if (status['phase'] !== 'Bound') bind(api, claim);
-  else if (size(recordAt(status, 'capacity')) < size(requestOf(claim))) setStatus(api, claim);
+  else if (storageBytes(recordAt(status, 'capacity')) < storageBytes(storageRequestsOf(claim))) markBound(api, claim);
 }
 
 /** A Pod holds its claims from its binding to its removal, also after it has ended. */
-function uses(pod: KubeObject, claim: string): boolean {
-  return recordAt(pod, 'spec')['nodeName'] !== undefined && claimsOf(pod).includes(claim);
+function usesClaim(pod: KubeObject, claim: string): boolean {
+  return recordAt(pod, 'spec')['nodeName'] !== undefined && pvcNamesOf(pod).includes(claim);
 }
 
 function bind(api: SandboxApi, claim: KubeObject): void {
   const className = recordAt(claim, 'spec')['storageClassName'];
   if (className === '' || className === undefined) {
-    const why = 'no persistent volumes available for this claim and no storage class is set';
-    warn(api, claim, 'FailedBinding', why, 'persistentvolume-controller');
+    const message = 'no persistent volumes available for this claim and no storage class is set';
+    recordWarningEvent(api, claim, 'FailedBinding', message, 'persistentvolume-controller');
     return;
   }
   if (api.find(Builtin.StorageClass, { name: String(className) }) === undefined) {
-    const why = `storageclass.storage.k8s.io "${String(className)}" not found`;
-    warn(api, claim, 'ProvisioningFailed', why, 'persistentvolume-controller');
+    const message = `storageclass.storage.k8s.io "${String(className)}" not found`;
+    recordWarningEvent(api, claim, 'ProvisioningFailed', message, 'persistentvolume-controller');
     return;
   }
   const volumeName = `pvc-${claim.metadata.uid ?? ''}`;
@@ -70,19 +72,19 @@ function bind(api: SandboxApi, claim: KubeObject): void {
     ...live,
     spec: { ...recordAt(live, 'spec'), volumeName },
   }));
-  setStatus(api, bound);
+  markBound(api, bound);
 }
 
-function setStatus(api: SandboxApi, claim: KubeObject): void {
+function markBound(api: SandboxApi, claim: KubeObject): void {
   const { accessModes } = recordAt(claim, 'spec');
-  const status = { phase: 'Bound', accessModes, capacity: { storage: requestOf(claim)['storage'] } };
+  const status = { phase: 'Bound', accessModes, capacity: { storage: storageRequestsOf(claim)['storage'] } };
   api.update(Builtin.PersistentVolumeClaim, claim.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
 }
 
-function requestOf(claim: KubeObject): JsonObject {
+function storageRequestsOf(claim: KubeObject): JsonObject {
   return recordAt(claim, 'spec', 'resources', 'requests');
 }
 
-function size(quantities: JsonObject): number {
-  return quantityValue(quantities['storage']) ?? 0;
+function storageBytes(quantities: JsonObject): number {
+  return parseQuantity(quantities['storage']) ?? 0;
 }

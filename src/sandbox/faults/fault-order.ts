@@ -1,17 +1,17 @@
-import { badRequest } from '../refusal.ts';
+import { badRequestError } from '../refusal.ts';
 
 /** A fault as a person asks for it: `job-fail:db-sync,times=3`. */
-export interface FaultOrder {
+export interface SandboxFaultSpec {
   readonly name: FaultName;
   /** The component, the claim, or how much: whatever the fault is about. */
-  readonly of: string | undefined;
+  readonly target: string | undefined;
   readonly times: number | undefined;
 }
 
-export type FaultName = keyof typeof faultNames;
+export type FaultName = keyof typeof faultDescriptions;
 
 /** What can go wrong on demand, in words for the help text. */
-export const faultNames = {
+export const faultDescriptions = {
   'image-missing': 'COMPONENT: Image pulls fail for the component',
   'pod-crash': 'COMPONENT: The component’s containers crash shortly after each start',
   'pod-oom': 'COMPONENT: The component’s containers are OOM-killed shortly after each start',
@@ -41,22 +41,22 @@ export const faultNames = {
 } as const;
 
 /** Reads an order; `BadRequest` says what would be right. */
-export function orderFrom(text: string): FaultOrder {
+export function parseFaultSpec(text: string): SandboxFaultSpec {
   const [name = '', rest = ''] = text.split(/:(.*)/s);
-  if (!(name in faultNames)) {
-    throw badRequest(`Unknown fault '${name}'. Valid faults: ${Object.keys(faultNames).join(', ')}`);
+  if (!(name in faultDescriptions)) {
+    throw badRequestError(`Unknown fault '${name}'. Valid faults: ${Object.keys(faultDescriptions).join(', ')}`);
   }
-  const [of, ...options] = rest.split(',').filter((part) => part !== '');
+  const [target, ...options] = rest.split(',').filter((part) => part !== '');
   const times = options.find((option) => option.startsWith('times='))?.slice('times='.length);
   if (times !== undefined && !/^\d+$/.test(times))
-    throw badRequest(`times must be a non-negative integer, but is '${times}'`);
-  const needsName = wantedBy(name as FaultName);
-  if (needsName !== undefined && of === undefined)
-    throw badRequest(`The fault ${name} requires a target. Use ${name}:${needsName}`);
-  return { name: name as FaultName, of, times: times === undefined ? undefined : Number(times) };
+    throw badRequestError(`times must be a non-negative integer, but is '${times}'`);
+  const targetPlaceholder = requiredFaultTarget(name as FaultName);
+  if (targetPlaceholder !== undefined && target === undefined)
+    throw badRequestError(`The fault ${name} requires a target. Use ${name}:${targetPlaceholder}`);
+  return { name: name as FaultName, target, times: times === undefined ? undefined : Number(times) };
 }
 
 /** What a fault cannot do without: `COMPONENT`, `NODE` … */
-export function wantedBy(name: FaultName): string | undefined {
-  return faultNames[name].match(/^[A-Z]{2,}/)?.[0];
+export function requiredFaultTarget(name: FaultName): string | undefined {
+  return faultDescriptions[name].match(/^[A-Z]{2,}/)?.[0];
 }

@@ -1,29 +1,29 @@
-import { Builtin, resourceName, type ResourceType } from '../../kube/object.ts';
+import { Builtin, qualifiedResourceName, type ResourceType } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { isFinished } from '../controllers/pods.ts';
+import { isPodFinished } from '../controllers/pods.ts';
 import { recordAt } from '../json.ts';
-import { type Behaviour, EVICTION, OUT_OF_MEMORY } from '../nodes/behaviour.ts';
+import { type PodBehavior, EVICTION_BEHAVIOR, OOM_KILL_BEHAVIOR } from '../nodes/behaviour.ts';
 import type { Kubelet } from '../nodes/kubelet.ts';
-import { missNode, strainNode } from '../nodes/node-trouble.ts';
-import { badRequest, failure, forbidden } from '../refusal.ts';
-import { componentsIn, namesOfComponent } from './components.ts';
-import { type FaultName, type FaultOrder, orderFrom, wantedBy } from './fault-order.ts';
+import { markNodeUnreachable, applyMemoryPressure } from '../nodes/node-trouble.ts';
+import { badRequestError, internalServerError, forbiddenError } from '../refusal.ts';
+import { listComponentNames, componentNamesFromLabels } from './components.ts';
+import { type FaultName, type SandboxFaultSpec, parseFaultSpec, requiredFaultTarget } from './fault-order.ts';
 
 /** The faults of a world, from their beginning to their end. */
-export class Faults {
+export class SandboxFaultInjector {
   readonly #api: SandboxApi;
-  readonly #kubelet: Pick<Kubelet, 'behave' | 'lose'>;
-  readonly #active = new Map<string, { readonly order: FaultOrder; readonly end: () => void }>();
-  #slowness = 1;
+  readonly #kubelet: Pick<Kubelet, 'overridePodBehavior' | 'disconnectNode'>;
+  readonly #active = new Map<string, { readonly spec: SandboxFaultSpec; readonly stop: () => void }>();
+  #delayFactor = 1;
 
-  constructor(api: SandboxApi, kubelet: Pick<Kubelet, 'behave' | 'lose'>) {
+  constructor(api: SandboxApi, kubelet: Pick<Kubelet, 'overridePodBehavior' | 'disconnectNode'>) {
     this.#api = api;
     this.#kubelet = kubelet;
   }
 
   /** What every delay of the nodes is multiplied by. */
-  get slowness(): number {
-    return this.#slowness;
+  get delayFactor(): number {
+    return this.#delayFactor;
   }
 
   /** Those that are going on, as they were ordered. */
@@ -33,73 +33,74 @@ export class Faults {
 
   /** What is to be said of faults that go on and do nothing: there is no component of that name. */
   get warnings(): readonly string[] {
-    const there = componentsIn(this.#api);
-    const names = listOf(new Set(there.map((each) => each.at(-1) ?? '')));
-    return [...this.#active].flatMap(([text, { order }]) =>
-      wantedBy(order.name) !== 'COMPONENT' || there.some((each) => each.includes(order.of ?? ''))
+    const components = listComponentNames(this.#api);
+    const names = formatNames(new Set(components.map((aliases) => aliases.at(-1) ?? '')));
+    return [...this.#active].flatMap(([text, { spec }]) =>
+      requiredFaultTarget(spec.name) !== 'COMPONENT' ||
+      components.some((aliases) => aliases.includes(spec.target ?? ''))
         ? []
         : [
-            `The fault ${text} has no effect yet because no component is named '${order.of}'. Existing components: ${names}`,
+            `The fault ${text} has no effect yet because no component is named '${spec.target}'. Existing components: ${names}`,
           ],
     );
   }
 
   /** Begins it; one that was ordered in the same words goes on as it is. */
-  begin(text: string): void {
+  inject(text: string): void {
     if (this.#active.has(text)) return;
-    const order = orderFrom(text);
-    this.#active.set(text, { order, end: this.#start(order) });
+    const spec = parseFaultSpec(text);
+    this.#active.set(text, { spec, stop: this.#start(spec) });
   }
 
   /** Ends it, or all; true when there was one. */
-  end(text?: string): boolean {
-    const ended = [...this.#active].filter(([name]) => text === undefined || name === text);
-    for (const [name, { end }] of ended) {
+  clear(text?: string): boolean {
+    const matching = [...this.#active].filter(([name]) => text === undefined || name === text);
+    for (const [name, { stop }] of matching) {
       this.#active.delete(name);
-      end();
+      stop();
     }
-    return ended.length > 0;
+    return matching.length > 0;
   }
 
   /** The share of requests that suffer from it: 0 to 1. */
-  shareOf(name: FaultName): number {
-    const found = [...this.#active.values()].find(({ order }) => order.name === name);
-    return found === undefined ? 0 : Number(found.order.of ?? (name.startsWith('watch') ? 1 : 0.5));
+  rateOf(name: FaultName): number {
+    const active = [...this.#active.values()].find(({ spec }) => spec.name === name);
+    return active === undefined ? 0 : Number(active.spec.target ?? (name.startsWith('watch') ? 1 : 0.5));
   }
 
-  #start({ name, of = '', times }: FaultOrder): () => void {
+  #start({ name, target = '', times }: SandboxFaultSpec): () => void {
     switch (name) {
       case 'image-missing':
-        return this.#pods(of, { imageMissing: true });
+        return this.#overridePods(target, { imageMissing: true });
       case 'pod-crash':
-        return this.#pods(of, { crash: true, log: 'Simulated crash (sandbox fault pod-crash)' });
+        return this.#overridePods(target, { crash: true, log: 'Simulated crash (sandbox fault pod-crash)' });
       case 'pod-oom':
-        return this.#pods(of, OUT_OF_MEMORY);
+        return this.#overridePods(target, OOM_KILL_BEHAVIOR);
       case 'pod-evicted':
-        return this.#evict(of);
+        return this.#evict(target);
       case 'pod-not-ready':
-        return this.#pods(of, { neverReady: true });
+        return this.#overridePods(target, { neverReady: true });
       case 'job-hang':
-        return this.#pods(of, { hang: true });
+        return this.#overridePods(target, { hang: true });
       case 'job-fail':
-        return this.#pods(of, { exitCode: 1, log: 'Simulated failure (sandbox fault job-fail)' }, times);
+        return this.#overridePods(target, { exitCode: 1, log: 'Simulated failure (sandbox fault job-fail)' }, times);
       case 'slow':
-        this.#slowness = Number(of === '' ? 10 : of);
-        return () => (this.#slowness = 1);
+        this.#delayFactor = Number(target === '' ? 10 : target);
+        return () => (this.#delayFactor = 1);
       case 'volume-lost':
-        return this.#loseVolume(of);
+        return this.#loseVolume(target);
       case 'node-lost':
-        return this.#loseNode(of);
+        return this.#loseNode(target);
       case 'quota-exceeded':
-        return this.#refuse(of, (type, name) => {
+        return this.#rejectCreates(target, (type, name) => {
           const { plural } = type;
-          const why = `exceeded quota: sandbox, requested: ${plural}=1, used: ${plural}=9, limited: ${plural}=9`;
-          return forbidden(resourceName(type), name, why);
+          const detail = `exceeded quota: sandbox, requested: ${plural}=1, used: ${plural}=9, limited: ${plural}=9`;
+          return forbiddenError(qualifiedResourceName(type), name, detail);
         });
       case 'webhook-dead':
-        return this.#refuse(of, () => failure(DEAD));
+        return this.#rejectCreates(target, () => internalServerError(WEBHOOK_UNREACHABLE_MESSAGE));
       case 'api-410':
-        return this.#expire();
+        return this.#compactPeriodically();
       // Requests and streams ask for themselves, by `shareOf`.
       case 'api-409':
       case 'api-429':
@@ -114,32 +115,35 @@ export class Faults {
   }
 
   /** Of `times` Pods at most. */
-  #pods(component: string, behaviour: Behaviour, times = Number.POSITIVE_INFINITY): () => void {
-    const hit = new Set<string>();
-    return this.#kubelet.behave((pod) => {
+  #overridePods(component: string, behavior: PodBehavior, times = Number.POSITIVE_INFINITY): () => void {
+    const affected = new Set<string>();
+    return this.#kubelet.overridePodBehavior((pod) => {
       const { labels, uid = '' } = pod.metadata;
-      if (!namesOfComponent(labels).includes(component)) return false;
-      if (hit.size < times && !isFinished(pod)) hit.add(uid);
-      return hit.has(uid);
-    }, behaviour);
+      if (!componentNamesFromLabels(labels).includes(component)) return false;
+      if (affected.size < times && !isPodFinished(pod)) affected.add(uid);
+      return affected.has(uid);
+    }, behavior);
   }
 
   /** A node that has thrown one out takes no others until the fault ends. */
   #evict(component: string): () => void {
-    const strained = new Map<string, () => void>();
-    const strain = (name: string): void => {
-      if (!strained.has(name)) strained.set(name, strainNode(this.#api, name));
+    const pressuredNodes = new Map<string, () => void>();
+    const applyPressure = (name: string): void => {
+      if (!pressuredNodes.has(name)) pressuredNodes.set(name, applyMemoryPressure(this.#api, name));
     };
-    const ends = [
-      this.#pods(component, EVICTION),
+    const cleanups = [
+      this.#overridePods(component, EVICTION_BEHAVIOR),
       this.#api.store.subscribe(Builtin.Pod, ({ object }) => {
         if (recordAt(object, 'status')['reason'] !== 'Evicted') return;
-        if (!namesOfComponent(object.metadata.labels).includes(component)) return;
-        this.#api.clock.after(0, () => ends.length > 0 && strain(String(recordAt(object, 'spec')['nodeName'])));
+        if (!componentNamesFromLabels(object.metadata.labels).includes(component)) return;
+        this.#api.clock.after(
+          0,
+          () => cleanups.length > 0 && applyPressure(String(recordAt(object, 'spec')['nodeName'])),
+        );
       }),
     ];
     return () => {
-      for (const end of [...ends.splice(0), ...strained.values()]) end();
+      for (const stop of [...cleanups.splice(0), ...pressuredNodes.values()]) stop();
     };
   }
 
@@ -147,49 +151,49 @@ export class Faults {
     const nodes = this.#api.store.list(Builtin.Node);
     const node = nodes.find(({ metadata }) => metadata.name === name);
     if (node === undefined) {
-      throw badRequest(
-        `Node '${name}' does not exist. Existing nodes: ${listOf(nodes.map(({ metadata }) => metadata.name))}`,
+      throw badRequestError(
+        `Node '${name}' does not exist. Existing nodes: ${formatNames(nodes.map(({ metadata }) => metadata.name))}`,
       );
     }
-    const reach = this.#kubelet.lose(name);
-    const welcome = missNode(this.#api, node);
+    const reconnect = this.#kubelet.disconnectNode(name);
+    const markReachable = markNodeUnreachable(this.#api, node);
     return () => {
-      welcome();
-      reach();
+      markReachable();
+      reconnect();
     };
   }
 
   /** New objects of a resource, Pods if none is named. */
-  #refuse(plural: string, refusal: (type: ResourceType, name: string) => Error): () => void {
+  #rejectCreates(plural: string, buildError: (type: ResourceType, name: string) => Error): () => void {
     const resource = plural === '' ? 'pods' : plural;
-    const known = this.#api.registry.all().map(({ type }) => resourceName(type));
-    if (!known.includes(resource))
-      throw badRequest(`Unknown resource type '${resource}'. Valid types: ${listOf(known)}`);
-    const gate = (type: ResourceType, name: string): void => {
-      if (resourceName(type) === resource) throw refusal(type, name);
+    const validTypes = this.#api.registry.all().map(({ type }) => qualifiedResourceName(type));
+    if (!validTypes.includes(resource))
+      throw badRequestError(`Unknown resource type '${resource}'. Valid types: ${formatNames(validTypes)}`);
+    const hook = (type: ResourceType, name: string): void => {
+      if (qualifiedResourceName(type) === resource) throw buildError(type, name);
     };
-    this.#api.gates.add(gate);
-    return () => void this.#api.gates.delete(gate);
+    this.#api.admissionHooks.add(hook);
+    return () => void this.#api.admissionHooks.delete(hook);
   }
 
   /** Returns what brings the volume back, where the claim is still the same. */
   #loseVolume(claim: string): () => void {
     const all = this.#api.store.list(Builtin.PersistentVolumeClaim);
-    const found = all.filter(
+    const matching = all.filter(
       ({ metadata }) => metadata.name === claim || `${metadata.namespace}/${metadata.name}` === claim,
     );
-    if (found.length === 0) {
-      const names = listOf(all.map(({ metadata }) => metadata.name));
-      throw badRequest(`PersistentVolumeClaim '${claim}' does not exist. Existing PVCs: ${names}`);
+    if (matching.length === 0) {
+      const names = formatNames(all.map(({ metadata }) => metadata.name));
+      throw badRequestError(`PersistentVolumeClaim '${claim}' does not exist. Existing PVCs: ${names}`);
     }
     const setPhase = (phase: string): void => {
-      for (const { metadata } of found) {
+      for (const { metadata } of matching) {
         const live = this.#api.find(Builtin.PersistentVolumeClaim, metadata);
         if (live?.metadata.uid !== metadata.uid) continue;
         this.#api.update(
           Builtin.PersistentVolumeClaim,
           metadata,
-          (now) => ({ ...now, status: { ...recordAt(now, 'status'), phase } }),
+          (current) => ({ ...current, status: { ...recordAt(current, 'status'), phase } }),
           { subresource: 'status' },
         );
       }
@@ -198,23 +202,23 @@ export class Faults {
     return () => setPhase('Bound');
   }
 
-  #expire(): () => void {
+  #compactPeriodically(): () => void {
     let cancel = (): void => {};
-    const again = (): void => {
+    const compact = (): void => {
       this.#api.compact();
-      cancel = this.#api.clock.after(2000, again);
+      cancel = this.#api.clock.after(2000, compact);
     };
-    again();
+    compact();
     return () => cancel();
   }
 }
 
 /** As the server says it of a webhook whose Pods are gone. */
-const DEAD =
+const WEBHOOK_UNREACHABLE_MESSAGE =
   'Internal error occurred: failed calling webhook "dead.sandbox.example": failed to call webhook: Post ' +
   '"https://dead.sandbox.svc:443/validate?timeout=10s": dial tcp 10.96.0.99:443: connect: connection refused';
 
-function listOf(names: Iterable<string>): string {
+function formatNames(names: Iterable<string>): string {
   const all = [...names].sort();
   return all.length === 0 ? 'none' : all.join(', ');
 }

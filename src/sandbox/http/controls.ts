@@ -1,32 +1,36 @@
-import { faultNames } from '../faults/fault-order.ts';
-import type { Faults } from '../faults/faults.ts';
-import { notServed, Refusal } from '../refusal.ts';
+import { faultDescriptions } from '../faults/fault-order.ts';
+import type { SandboxFaultInjector } from '../faults/faults.ts';
+import { resourceNotServedError, StatusError } from '../refusal.ts';
 
-const ROOT = '/sandbox/faults';
+const FAULTS_PATH = '/sandbox/faults';
 
 /**
  * The sandbox's own API, which no cluster has. `GET /sandbox/faults` tells what goes on and what could;
  * `PUT /sandbox/faults/job-fail:db-sync,times=2` begins a fault, `DELETE` ends it, or all of them.
  */
-export function control(faults: Faults, method: string, path: string): object | undefined {
-  if (path !== ROOT && !path.startsWith(`${ROOT}/`)) return undefined;
-  const order = decodeURIComponent(path.slice(ROOT.length + 1));
+export function handleFaultApiRequest(faults: SandboxFaultInjector, method: string, path: string): object | undefined {
+  if (path !== FAULTS_PATH && !path.startsWith(`${FAULTS_PATH}/`)) return undefined;
+  const faultSpec = decodeURIComponent(path.slice(FAULTS_PATH.length + 1));
   switch (method) {
     case 'GET':
-      return { ...stateOf(faults), known: faultNames };
+      return { ...describeFaults(faults), known: faultDescriptions };
     case 'PUT':
     case 'POST':
-      if (order === '')
-        throw new Refusal('BadRequest', `A fault name is required. Use PUT ${ROOT}/NAME[:TARGET][,times=N]`, 400);
-      faults.begin(order);
-      return stateOf(faults);
+      if (faultSpec === '')
+        throw new StatusError(
+          'BadRequest',
+          `A fault name is required. Use PUT ${FAULTS_PATH}/NAME[:TARGET][,times=N]`,
+          400,
+        );
+      faults.inject(faultSpec);
+      return describeFaults(faults);
     case 'DELETE':
-      if (!faults.end(order === '' ? undefined : order) && order !== '') throw notServed();
-      return stateOf(faults);
+      if (!faults.clear(faultSpec === '' ? undefined : faultSpec) && faultSpec !== '') throw resourceNotServedError();
+      return describeFaults(faults);
     default:
-      throw new Refusal(
+      throw new StatusError(
         'Unsupported',
-        `${ROOT} does not support the method ${method}. Use GET, PUT or DELETE`,
+        `${FAULTS_PATH} does not support the method ${method}. Use GET, PUT or DELETE`,
         405,
         undefined,
         'MethodNotAllowed',
@@ -34,6 +38,6 @@ export function control(faults: Faults, method: string, path: string): object | 
   }
 }
 
-function stateOf({ list, warnings }: Faults): object {
+function describeFaults({ list, warnings }: SandboxFaultInjector): object {
   return { active: list, ...(warnings.length === 0 ? {} : { warnings }) };
 }

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import type { ResourceType } from '../../kube/object.ts';
 import { isRecord, recordAt, recordsAt } from '../json.ts';
-import type { Listed } from './unserved.ts';
+import type { DiscoverableType } from './unserved.ts';
 
 /** A type and its subresources, as the document of its group and version lists them. */
-export function plainResources(served: Listed): object[] {
+export function legacyDiscoveryResources(served: DiscoverableType): object[] {
   const { type, names } = served;
   const resource = {
     name: type.plural,
@@ -12,27 +12,27 @@ export function plainResources(served: Listed): object[] {
     namespaced: type.namespaced,
     kind: type.kind,
     verbs: verbsOf(served),
-    ...nicknames(served),
+    ...shortNamesAndCategories(served),
     storageVersionHash: storageHash(type),
   };
   const subresources = subresourcesOf(served).map((name) => ({
     name: `${type.plural}/${name}`,
     singularName: '',
     namespaced: type.namespaced,
-    ...(OTHERS[name] ?? { kind: type.kind }),
+    ...(SUBRESOURCE_KINDS[name] ?? { kind: type.kind }),
     verbs: subresourceVerbs(name),
   }));
   return [resource, ...subresources];
 }
 
 /** The same, as the document of all groups lists it. */
-export function aggregatedResource(served: Listed): object {
+export function aggregatedDiscoveryResource(served: DiscoverableType): object {
   const { type, names, custom } = served;
   // A real server leaves the group and version of its own kinds empty here.
   const responseKind = { group: custom ? type.group : '', version: custom ? type.version : '', kind: type.kind };
   const subresources = subresourcesOf(served).map((name) => ({
     subresource: name,
-    responseKind: OTHERS[name] ?? responseKind,
+    responseKind: SUBRESOURCE_KINDS[name] ?? responseKind,
     verbs: subresourceVerbs(name),
   }));
   return {
@@ -41,21 +41,21 @@ export function aggregatedResource(served: Listed): object {
     scope: type.namespaced ? 'Namespaced' : 'Cluster',
     singularResource: names.singular,
     verbs: verbsOf(served),
-    ...nicknames(served),
+    ...shortNamesAndCategories(served),
     ...(subresources.length === 0 ? {} : { subresources }),
   };
 }
 
-function nicknames({ names: { shortNames, categories } }: Listed): object {
+function shortNamesAndCategories({ names: { shortNames, categories } }: DiscoverableType): object {
   return { ...(shortNames.length === 0 ? {} : { shortNames }), ...(categories.length === 0 ? {} : { categories }) };
 }
 
 const VERBS = ['create', 'delete', 'deletecollection', 'get', 'list', 'patch', 'update', 'watch'];
 const NAMESPACE_VERBS = VERBS.filter((verb) => verb !== 'deletecollection');
 const CUSTOM_VERBS = ['delete', 'deletecollection', 'get', 'list', 'patch', 'create', 'update', 'watch'];
-const SCALABLE = new Set(['Deployment', 'ReplicaSet', 'StatefulSet']);
+const SCALABLE_KINDS = new Set(['Deployment', 'ReplicaSet', 'StatefulSet']);
 
-function verbsOf({ type, custom, verbs }: Listed): readonly string[] {
+function verbsOf({ type, custom, verbs }: DiscoverableType): readonly string[] {
   if (verbs !== undefined) return verbs;
   if (custom) return CUSTOM_VERBS;
   return type.kind === 'Namespace' ? NAMESPACE_VERBS : VERBS;
@@ -64,7 +64,7 @@ function verbsOf({ type, custom, verbs }: Listed): readonly string[] {
 type Subresource = 'eviction' | 'scale' | 'status';
 
 /** What is read or written there, where that is no object of the type itself. */
-const OTHERS: Readonly<Partial<Record<Subresource, object>>> = {
+const SUBRESOURCE_KINDS: Readonly<Partial<Record<Subresource, object>>> = {
   eviction: { group: 'policy', version: 'v1', kind: 'Eviction' },
   scale: { group: 'autoscaling', version: 'v1', kind: 'Scale' },
 };
@@ -74,10 +74,10 @@ function subresourceVerbs(name: Subresource): readonly string[] {
 }
 
 /** In the order of a real server. */
-export function subresourcesOf({ type, custom, hasStatus, definition }: Listed): Subresource[] {
+export function subresourcesOf({ type, custom, hasStatus, definition }: DiscoverableType): Subresource[] {
   const [version] = recordsAt(definition, 'spec', 'versions');
-  const scales = custom ? isRecord(recordAt(version, 'subresources')['scale']) : SCALABLE.has(type.kind);
-  const scale: Subresource[] = scales ? ['scale'] : [];
+  const isScalable = custom ? isRecord(recordAt(version, 'subresources')['scale']) : SCALABLE_KINDS.has(type.kind);
+  const scale: Subresource[] = isScalable ? ['scale'] : [];
   const status: Subresource[] = hasStatus ? ['status'] : [];
   if (custom) return [...status, ...scale];
   return [...(type.kind === 'Pod' ? (['eviction'] as const) : []), ...scale, ...status];
@@ -85,12 +85,12 @@ export function subresourcesOf({ type, custom, hasStatus, definition }: Listed):
 
 /** Tells a storage migration whether objects lie in another version than before. */
 function storageHash({ group, version, kind }: ResourceType): string {
-  const stored = STORED_AS[kind] ?? `${group}/${version}/${kind}`;
+  const stored = STORAGE_VERSIONS[kind] ?? `${group}/${version}/${kind}`;
   return createHash('sha256').update(stored).digest().subarray(0, 8).toString('base64');
 }
 
 /** Kinds whose version in storage is not the one they are served in. */
-const STORED_AS: Readonly<Record<string, string>> = {
+const STORAGE_VERSIONS: Readonly<Record<string, string>> = {
   Event: '/v1/Event',
   CustomResourceDefinition: 'apiextensions.k8s.io/v1beta1/CustomResourceDefinition',
 };

@@ -1,10 +1,10 @@
 import { apiVersionOf } from '../../kube/object.ts';
-import type { Served } from '../store/registry.ts';
-import { aggregatedResource, plainResources } from './discovery-resource.ts';
-import { groupsOf, inVersion, versionsOf, withCoreEvents } from './groups.ts';
-import { type Listed, withUnserved } from './unserved.ts';
+import type { ServedResourceType } from '../store/registry.ts';
+import { aggregatedDiscoveryResource, legacyDiscoveryResources } from './discovery-resource.ts';
+import { listApiGroups, filterByGroupVersion, listGroupVersions, withCoreEvents } from './groups.ts';
+import { type DiscoverableType, withUnsupportedKinds } from './unserved.ts';
 
-export interface Discovery {
+export interface DiscoveryResponse {
   readonly contentType: string;
   readonly body: object;
 }
@@ -13,24 +13,32 @@ export interface Discovery {
  * What the documents that tell which types there are say about those `served`; undefined for a path that is none of
  * them, and for a group or version nobody serves.
  */
-export function discoveryFor(path: string, accept: string, served: readonly Served[]): Discovery | undefined {
-  const plain = (body: object | undefined) => body && { contentType: 'application/json', body };
-  const types = withUnserved(withCoreEvents(served));
+export function buildDiscoveryResponse(
+  path: string,
+  accept: string,
+  served: readonly ServedResourceType[],
+): DiscoveryResponse | undefined {
+  const jsonResponse = (body: object | undefined) => body && { contentType: 'application/json', body };
+  const types = withUnsupportedKinds(withCoreEvents(served));
   const [root, first, second, ...rest] = path.split('/').filter((part) => part !== '');
   if (rest.length > 0) return undefined;
-  if (root === 'version' && first === undefined) return plain(VERSION);
+  if (root === 'version' && first === undefined) return jsonResponse(VERSION);
   if (root === 'api') {
     if (second !== undefined) return undefined;
-    if (first !== undefined) return plain(resourceList(types, '', first));
-    return isAggregated(accept) ? aggregated(types, ['']) : plain(CORE_VERSIONS);
+    if (first !== undefined) return jsonResponse(resourceList(types, '', first));
+    return acceptsAggregatedDiscovery(accept) ? aggregatedDiscovery(types, ['']) : jsonResponse(CORE_VERSIONS);
   }
   if (root !== 'apis') return undefined;
-  const groups = groupsOf(types);
+  const groups = listApiGroups(types);
   if (first === undefined) {
-    return isAggregated(accept) ? aggregated(types, groups) : plain(groupList(types, groups));
+    return acceptsAggregatedDiscovery(accept)
+      ? aggregatedDiscovery(types, groups)
+      : jsonResponse(groupList(types, groups));
   }
-  if (second !== undefined) return plain(resourceList(types, first, second));
-  return plain(groups.includes(first) ? { kind: 'APIGroup', apiVersion: 'v1', ...groupOf(types, first) } : undefined);
+  if (second !== undefined) return jsonResponse(resourceList(types, first, second));
+  return jsonResponse(
+    groups.includes(first) ? { kind: 'APIGroup', apiVersion: 'v1', ...apiGroupDocument(types, first) } : undefined,
+  );
 }
 
 const VERSION = {
@@ -55,30 +63,30 @@ const CORE_VERSIONS = {
   serverAddressByClientCIDRs: [],
 };
 
-const AGGREGATED = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
+const AGGREGATED_CONTENT_TYPE = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
 
 // A real server gives this form whenever it is acceptable at all, whatever stands before it.
-function isAggregated(accept: string): boolean {
+function acceptsAggregatedDiscovery(accept: string): boolean {
   return accept.split(',').some((clause) => {
     const [type, ...parameters] = clause.split(';').map((part) => part.trim());
     return (
       type === 'application/json' &&
-      ['g=apidiscovery.k8s.io', 'v=v2', 'as=APIGroupDiscoveryList'].every((wanted) => parameters.includes(wanted))
+      ['g=apidiscovery.k8s.io', 'v=v2', 'as=APIGroupDiscoveryList'].every((required) => parameters.includes(required))
     );
   });
 }
 
-function groupOf(types: readonly Listed[], name: string): object {
-  const versions = versionsOf(types, name).map((version) => ({ groupVersion: `${name}/${version}`, version }));
+function apiGroupDocument(types: readonly DiscoverableType[], name: string): object {
+  const versions = listGroupVersions(types, name).map((version) => ({ groupVersion: `${name}/${version}`, version }));
   return { name, versions, preferredVersion: versions[0] };
 }
 
-function groupList(types: readonly Listed[], groups: readonly string[]): object {
-  return { kind: 'APIGroupList', apiVersion: 'v1', groups: groups.map((group) => groupOf(types, group)) };
+function groupList(types: readonly DiscoverableType[], groups: readonly string[]): object {
+  return { kind: 'APIGroupList', apiVersion: 'v1', groups: groups.map((group) => apiGroupDocument(types, group)) };
 }
 
-function resourceList(types: readonly Listed[], group: string, version: string): object | undefined {
-  const found = inVersion(types, group, version);
+function resourceList(types: readonly DiscoverableType[], group: string, version: string): object | undefined {
+  const found = filterByGroupVersion(types, group, version);
   const [first] = found;
   if (first === undefined) return undefined;
   return {
@@ -86,19 +94,19 @@ function resourceList(types: readonly Listed[], group: string, version: string):
     // The core list says no version of its own on a real server either.
     ...(group === '' ? {} : { apiVersion: 'v1' }),
     groupVersion: apiVersionOf(first.type),
-    resources: found.flatMap(plainResources),
+    resources: found.flatMap(legacyDiscoveryResources),
   };
 }
 
-function aggregated(types: readonly Listed[], groups: readonly string[]): Discovery {
+function aggregatedDiscovery(types: readonly DiscoverableType[], groups: readonly string[]): DiscoveryResponse {
   const items = groups.map((group) => ({
     metadata: group === '' ? {} : { name: group },
-    versions: versionsOf(types, group).map((version) => ({
+    versions: listGroupVersions(types, group).map((version) => ({
       version,
-      resources: inVersion(types, group, version).map(aggregatedResource),
+      resources: filterByGroupVersion(types, group, version).map(aggregatedDiscoveryResource),
       freshness: 'Current',
     })),
   }));
   const body = { kind: 'APIGroupDiscoveryList', apiVersion: 'apidiscovery.k8s.io/v2', metadata: {}, items };
-  return { contentType: AGGREGATED, body };
+  return { contentType: AGGREGATED_CONTENT_TYPE, body };
 }

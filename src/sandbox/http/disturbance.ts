@@ -1,72 +1,77 @@
 import { sleep } from '../../kube/ports.ts';
 import type { SandboxApi } from '../api/api.ts';
 import type { FaultName } from '../faults/fault-order.ts';
-import type { Faults } from '../faults/faults.ts';
-import { Refusal } from '../refusal.ts';
-import type { Call, Reply } from './resources.ts';
+import type { SandboxFaultInjector } from '../faults/faults.ts';
+import { StatusError } from '../refusal.ts';
+import type { ResourceRequest, ResourceResponse } from './resources.ts';
 
 /** Clients whose User-Agent begins so suffer from the faults of the API; a person with kubectl does not. */
-const VICTIM = 'openstack-operator/';
+const FAULT_TARGET_USER_AGENT = 'openstack-operator/';
 
 /** Answers a call, or what the faults make of it. */
-export async function disturbed(
+export async function handleWithApiFaults(
   api: SandboxApi,
-  faults: Faults,
-  call: Call,
-  answer: () => Promise<Reply>,
-): Promise<Reply> {
-  if (call.userAgent?.startsWith(VICTIM) !== true) return answer();
-  const strikes = (name: FaultName): boolean => api.random.fraction() < faults.shareOf(name);
-  if (strikes('api-timeout-before')) return never(call);
-  if (strikes('api-500'))
-    throw new Refusal('ServerError', 'Internal error occurred: simulated error (sandbox fault api-500)', 500);
-  if (strikes('api-429')) {
-    const why = 'Simulated rate limit (sandbox fault api-429)';
-    throw new Refusal('TooManyRequests', why, 429, { retryAfterSeconds: 1 });
+  faults: SandboxFaultInjector,
+  call: ResourceRequest,
+  handleRequest: () => Promise<ResourceResponse>,
+): Promise<ResourceResponse> {
+  if (call.userAgent?.startsWith(FAULT_TARGET_USER_AGENT) !== true) return handleRequest();
+  const shouldInject = (name: FaultName): boolean => api.random.fraction() < faults.rateOf(name);
+  if (shouldInject('api-timeout-before')) return hangUntilDisconnect(call);
+  if (shouldInject('api-500'))
+    throw new StatusError('ServerError', 'Internal error occurred: simulated error (sandbox fault api-500)', 500);
+  if (shouldInject('api-429')) {
+    const message = 'Simulated rate limit (sandbox fault api-429)';
+    throw new StatusError('TooManyRequests', message, 429, { retryAfterSeconds: 1 });
   }
   const isWrite = call.method === 'PUT' || call.method === 'PATCH' || call.method === 'POST';
-  if (isWrite && strikes('api-409')) {
-    throw new Refusal('Conflict', 'Operation cannot be fulfilled: simulated conflict (sandbox fault api-409)', 409, {});
+  if (isWrite && shouldInject('api-409')) {
+    throw new StatusError(
+      'Conflict',
+      'Operation cannot be fulfilled: simulated conflict (sandbox fault api-409)',
+      409,
+      {},
+    );
   }
-  const reply = await answer();
-  if (reply.events !== undefined) return { ...reply, events: disturbedEvents(api, faults, call, reply.events) };
-  return strikes('api-timeout-after') ? never(call) : reply;
+  const reply = await handleRequest();
+  if (reply.events !== undefined) return { ...reply, events: injectWatchFaults(api, faults, call, reply.events) };
+  return shouldInject('api-timeout-after') ? hangUntilDisconnect(call) : reply;
 }
 
-async function* disturbedEvents(
+async function* injectWatchFaults(
   api: SandboxApi,
-  faults: Faults,
-  { signal }: Call,
+  faults: SandboxFaultInjector,
+  { signal }: ResourceRequest,
   events: AsyncIterable<object>,
 ): AsyncGenerator<object, void> {
   const iterator = events[Symbol.asyncIterator]();
-  const ended = new AbortController();
-  const cut = async (): Promise<'cut'> => {
-    do await sleep(api.clock, 2000, AbortSignal.any([signal, ended.signal]));
-    while (faults.shareOf('watch-drop') === 0 && !signal.aborted && !ended.signal.aborted);
+  const finished = new AbortController();
+  const waitForWatchDrop = async (): Promise<'cut'> => {
+    do await sleep(api.clock, 2000, AbortSignal.any([signal, finished.signal]));
+    while (faults.rateOf('watch-drop') === 0 && !signal.aborted && !finished.signal.aborted);
     return 'cut';
   };
-  const dropped = cut();
+  const dropped = waitForWatchDrop();
   try {
     for (;;) {
       const next = await Promise.race([iterator.next(), dropped]);
       if (next === 'cut' || next.done === true) return;
       // Silent until the client has had enough: what it missed is not said later either.
-      if (faults.shareOf('watch-stop') > 0) return void (await never({ signal }));
+      if (faults.rateOf('watch-stop') > 0) return void (await hangUntilDisconnect({ signal }));
       yield next.value as object;
-      if (faults.shareOf('watch-repeat') > 0) yield next.value as object;
+      if (faults.rateOf('watch-repeat') > 0) yield next.value as object;
     }
   } finally {
-    ended.abort();
+    finished.abort();
     await iterator.return?.();
   }
 }
 
 /** Until The client disconnected. */
-function never({ signal }: Pick<Call, 'signal'>): Promise<never> {
+function hangUntilDisconnect({ signal }: Pick<ResourceRequest, 'signal'>): Promise<never> {
   return new Promise((_, reject) => {
-    const gone = (): void => reject(new Refusal('Timeout', 'The client disconnected', 504));
-    if (signal.aborted) gone();
-    else signal.addEventListener('abort', gone, { once: true });
+    const onDisconnect = (): void => reject(new StatusError('Timeout', 'The client disconnected', 504));
+    if (signal.aborted) onDisconnect();
+    else signal.addEventListener('abort', onDisconnect, { once: true });
   });
 }

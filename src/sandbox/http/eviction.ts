@@ -1,14 +1,14 @@
 import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { timestamp } from '../api/deletion.ts';
-import { budgetsFor, counted } from '../controllers/budgets.ts';
-import { isReady, isTerminating, phaseOf, withCondition } from '../controllers/pods.ts';
+import { formatTimestamp } from '../api/deletion.ts';
+import { findPdbsForPod, updatePdbStatus } from '../controllers/budgets.ts';
+import { isPodReady, isTerminating, getPodPhase, upsertCondition } from '../controllers/pods.ts';
 import { recordAt, recordsAt } from '../json.ts';
-import { failure, Refusal, type RefusalDetails } from '../refusal.ts';
+import { internalServerError, StatusError, type StatusDetails } from '../refusal.ts';
 import type { DeleteParameters } from './options.ts';
 
 /** What is sent to `pods/eviction`. */
-export const EVICTION: ResourceType = {
+export const EVICTION_TYPE: ResourceType = {
   group: 'policy',
   version: 'v1',
   kind: 'Eviction',
@@ -17,59 +17,67 @@ export const EVICTION: ResourceType = {
 };
 
 /** Deletes a Pod where its budget lets it go. */
-export function evict(api: SandboxApi, ref: ObjectRef, options: DeleteParameters): void {
+export function evictPod(api: SandboxApi, ref: ObjectRef, options: DeleteParameters): void {
   const pod = api.get(Builtin.Pod, ref);
-  if (phaseOf(pod) === 'Running' && !isTerminating(pod)) checkBudget(api, pod);
+  if (getPodPhase(pod) === 'Running' && !isTerminating(pod)) checkDisruptionBudget(api, pod);
   if (options.dryRun) return;
   api.delete(Builtin.Pod, ref, options);
   if (api.find(Builtin.Pod, ref) === undefined) return;
-  const target = { ...TARGET, lastTransitionTime: timestamp(api.clock.now()) };
+  const disruptionCondition = { ...DISRUPTION_TARGET_CONDITION, lastTransitionTime: formatTimestamp(api.clock.now()) };
   const status = {
     ...recordAt(pod, 'status'),
-    conditions: withCondition(recordsAt(pod, 'status', 'conditions'), target),
+    conditions: upsertCondition(recordsAt(pod, 'status', 'conditions'), disruptionCondition),
   };
   api.update(Builtin.Pod, ref, (live) => ({ ...live, status }), { subresource: 'status' });
 }
 
-const TARGET = {
+const DISRUPTION_TARGET_CONDITION = {
   type: 'DisruptionTarget',
   status: 'True',
   reason: 'EvictionByEvictionAPI',
   message: 'Eviction API: evicting',
 };
 
-function checkBudget(api: SandboxApi, pod: KubeObject): void {
-  const [found, another] = budgetsFor(api, pod);
-  if (found === undefined) return;
-  if (another !== undefined) {
-    throw failure('This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.');
+function checkDisruptionBudget(api: SandboxApi, pod: KubeObject): void {
+  const [firstBudget, secondBudget] = findPdbsForPod(api, pod);
+  if (firstBudget === undefined) return;
+  if (secondBudget !== undefined) {
+    throw internalServerError(
+      'This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.',
+    );
   }
   // Counted now, so that nobody relies on a Pod that was evicted a moment ago.
-  const budget = counted(api, found);
-  const { currentHealthy, desiredHealthy, disruptionsAllowed, observedGeneration } = budget['status'] as Status;
+  const budget = updatePdbStatus(api, firstBudget);
+  const { currentHealthy, desiredHealthy, disruptionsAllowed, observedGeneration } = budget[
+    'status'
+  ] as DisruptionBudgetStatus;
   const isHealthy = desiredHealthy > 0 && currentHealthy >= desiredHealthy;
-  const isFree = isHealthy || recordAt(budget, 'spec')['unhealthyPodEvictionPolicy'] === 'AlwaysAllow';
-  if (!isReady(pod) && isFree) return;
-  const why = `The disruption budget ${budget.metadata.name}`;
+  const canEvictUnreadyPod = isHealthy || recordAt(budget, 'spec')['unhealthyPodEvictionPolicy'] === 'AlwaysAllow';
+  if (!isPodReady(pod) && canEvictUnreadyPod) return;
+  const prefix = `The disruption budget ${budget.metadata.name}`;
   if (observedGeneration !== budget.metadata.generation) {
-    throw refused(`${why} is still being processed by the server.`, { retryAfterSeconds: 10 });
+    throw evictionDenied(`${prefix} is still being processed by the server.`, { retryAfterSeconds: 10 });
   }
   if (disruptionsAllowed > 0) return;
-  const failed = recordsAt(budget, 'status', 'conditions').find(({ reason }) => reason === 'SyncFailed');
-  const no = `${why} does not allow evicting pods currently`;
-  if (failed !== undefined) throw refused(`${no} because it failed sync: ${String(failed['message'])}`);
-  if (currentHealthy > desiredHealthy) throw refused(no);
-  throw refused(`${why} needs ${desiredHealthy} healthy pods and has ${currentHealthy} currently`);
+  const syncFailure = recordsAt(budget, 'status', 'conditions').find(({ reason }) => reason === 'SyncFailed');
+  const denial = `${prefix} does not allow evicting pods currently`;
+  if (syncFailure !== undefined)
+    throw evictionDenied(`${denial} because it failed sync: ${String(syncFailure['message'])}`);
+  if (currentHealthy > desiredHealthy) throw evictionDenied(denial);
+  throw evictionDenied(`${prefix} needs ${desiredHealthy} healthy pods and has ${currentHealthy} currently`);
 }
 
-interface Status {
+interface DisruptionBudgetStatus {
   readonly currentHealthy: number;
   readonly desiredHealthy: number;
   readonly disruptionsAllowed: number;
   readonly observedGeneration?: number;
 }
 
-function refused(message: string, more: RefusalDetails = {}): Refusal {
-  const what = "Cannot evict pod as it would violate the pod's disruption budget.";
-  return new Refusal('TooManyRequests', what, 429, { causes: [{ reason: 'DisruptionBudget', message }], ...more });
+function evictionDenied(message: string, details: StatusDetails = {}): StatusError {
+  const summary = "Cannot evict pod as it would violate the pod's disruption budget.";
+  return new StatusError('TooManyRequests', summary, 429, {
+    causes: [{ reason: 'DisruptionBudget', message }],
+    ...details,
+  });
 }

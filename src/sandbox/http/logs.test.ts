@@ -1,22 +1,29 @@
 import { expect, it } from 'vitest';
-import { logOf } from './logs.ts';
+import { simulatedContainerLog } from './logs.ts';
 
-const ended = { exitCode: 1, message: 'no room' };
+const terminatedState = { exitCode: 1, message: 'no room' };
 
 it.each([
-  { state: { running: {} }, query: '', says: 'does not run containers' },
-  { state: { terminated: ended }, query: '', says: 'no room' },
-  { state: { running: {} }, lastState: { terminated: ended }, query: 'container=api&previous=true', says: 'no room' },
-])('tells of a container with $state, asked for "$query": $says', ({ query, says, ...status }) => {
-  expect(logOf(podWith(status), new URLSearchParams(query))).toContain(says);
+  { state: { running: {} }, query: '', expected: 'does not run containers' },
+  { state: { terminated: terminatedState }, query: '', expected: 'no room' },
+  {
+    state: { running: {} },
+    lastState: { terminated: terminatedState },
+    query: 'container=api&previous=true',
+    expected: 'no room',
+  },
+])('tells of a container with $state, asked for "$query": $expected', ({ query, expected, ...status }) => {
+  expect(simulatedContainerLog(podWith(status), new URLSearchParams(query))).toContain(expected);
 });
 
 it.each([
-  { query: 'container=other', says: 'container other is not valid for pod a' },
-  { query: 'previous=true', says: 'previous terminated container "api" in pod "a" not found' },
-  { query: '', says: 'container "api" in pod "a" is waiting to start' },
-])('refuses "$query": $says', ({ query, says }) => {
-  expect(() => logOf(podWith({ state: { waiting: {} } }), new URLSearchParams(query))).toThrow(says);
+  { query: 'container=other', expected: 'container other is not valid for pod a' },
+  { query: 'previous=true', expected: 'previous terminated container "api" in pod "a" not found' },
+  { query: '', expected: 'container "api" in pod "a" is waiting to start' },
+])('refuses "$query": $expected', ({ query, expected }) => {
+  expect(() => simulatedContainerLog(podWith({ state: { waiting: {} } }), new URLSearchParams(query))).toThrow(
+    expected,
+  );
 });
 
 function podWith(status: object) {

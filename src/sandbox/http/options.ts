@@ -1,6 +1,6 @@
 import type { DeleteOptions } from '../../kube/client.ts';
 import type { JsonObject } from '../json.ts';
-import { badRequest, type Cause, failure, invalidOptions } from '../refusal.ts';
+import { badRequestError, type StatusCause, internalServerError, invalidOptionsError } from '../refusal.ts';
 import type { FieldValidation } from '../schema/custom.ts';
 
 /** What the parameters of a create, update or patch say. */
@@ -12,14 +12,18 @@ export interface WriteParameters {
 }
 
 /** `isApply` is only for patches. */
-export function writeParameters(query: URLSearchParams, options: WriteOptions, isApply = false): WriteParameters {
+export function parseWriteParameters(
+  query: URLSearchParams,
+  options: WriteOptionsKind,
+  isApply = false,
+): WriteParameters {
   const dryRun = query.getAll('dryRun').filter((value) => value !== '');
   const validation = query.get('fieldValidation') ?? '';
   const manager = query.get('fieldManager') ?? '';
-  const causes: Cause[] = [...dryRunFaults(dryRun)];
+  const causes: StatusCause[] = [...dryRunErrors(dryRun)];
   if (isApply && manager === '') {
     causes.push({ field: 'fieldManager', message: 'Required value: is required for apply patch' });
-  } else if (!isApply && isTrue(query.get('force'))) {
+  } else if (!isApply && isTrueQueryValue(query.get('force'))) {
     causes.push({ field: 'force', message: 'Forbidden: may not be specified for non-apply patch' });
   }
   if (Buffer.byteLength(manager) > 128) {
@@ -28,16 +32,16 @@ export function writeParameters(query: URLSearchParams, options: WriteOptions, i
   if (!['', 'Ignore', 'Strict', 'Warn'].includes(validation)) {
     causes.push({ field: 'fieldValidation', message: unsupportedValue(validation, ['', 'Ignore', 'Strict', 'Warn']) });
   }
-  if (causes.length > 0) throw invalidOptions(options, causes);
+  if (causes.length > 0) throw invalidOptionsError(options, causes);
   return {
     manager: manager === '' ? undefined : manager,
     dryRun: dryRun.length > 0,
-    force: isTrue(query.get('force')),
+    force: isTrueQueryValue(query.get('force')),
     fieldValidation: validation === '' ? 'Warn' : (validation as FieldValidation),
   };
 }
 
-export type WriteOptions = 'CreateOptions' | 'UpdateOptions' | 'PatchOptions';
+export type WriteOptionsKind = 'CreateOptions' | 'UpdateOptions' | 'PatchOptions';
 
 export interface DeleteParameters extends DeleteOptions {
   readonly graceSeconds?: number;
@@ -45,19 +49,22 @@ export interface DeleteParameters extends DeleteOptions {
 }
 
 /** The body of a delete, or its parameters where there is none. */
-export function deleteParameters(body: JsonObject, query: URLSearchParams): DeleteParameters {
+export function parseDeleteParameters(body: JsonObject, query: URLSearchParams): DeleteParameters {
   const policy = body['propagationPolicy'] ?? query.get('propagationPolicy') ?? undefined;
-  const grace = body['gracePeriodSeconds'] ?? whole(query, 'gracePeriodSeconds');
+  const grace = body['gracePeriodSeconds'] ?? parseIntegerParameter(query, 'gracePeriodSeconds');
   const { dryRun = query.getAll('dryRun'), orphanDependents } = body;
-  const causes: Cause[] = [];
+  const causes: StatusCause[] = [];
   if (orphanDependents !== undefined && policy !== undefined) {
     const message = `Invalid value: ${JSON.stringify(policy)}: orphanDependents and deletionPropagation cannot be both set`;
     causes.push({ field: 'propagationPolicy', message });
-  } else if (policy !== undefined && !POLICIES.includes(String(policy))) {
-    causes.push({ field: 'propagationPolicy', message: unsupportedValue(String(policy), [...POLICIES, 'nil']) });
+  } else if (policy !== undefined && !PROPAGATION_POLICIES.includes(String(policy))) {
+    causes.push({
+      field: 'propagationPolicy',
+      message: unsupportedValue(String(policy), [...PROPAGATION_POLICIES, 'nil']),
+    });
   }
-  causes.push(...dryRunFaults(dryRun as string[]));
-  if (causes.length > 0) throw invalidOptions('DeleteOptions', causes);
+  causes.push(...dryRunErrors(dryRun as string[]));
+  if (causes.length > 0) throw invalidOptionsError('DeleteOptions', causes);
   const propagationPolicy = orphanDependents === true ? 'Orphan' : policy;
   return {
     ...(propagationPolicy === undefined ? {} : { propagationPolicy: propagationPolicy as 'Background' }),
@@ -78,98 +85,104 @@ export interface ListParameters {
   readonly sendInitialEvents: boolean | undefined;
 }
 
-export function listParameters(query: URLSearchParams, isWatch: boolean): ListParameters {
-  const text = (name: string): string | undefined => query.get(name) || undefined;
-  const resourceVersion = text('resourceVersion');
-  const match = text('resourceVersionMatch');
-  const from = text('continue');
-  const initial = text('sendInitialEvents');
-  const limit = whole(query, 'limit') ?? 0;
+export function parseListParameters(query: URLSearchParams, isWatch: boolean): ListParameters {
+  const queryValue = (name: string): string | undefined => query.get(name) || undefined;
+  const resourceVersion = queryValue('resourceVersion');
+  const match = queryValue('resourceVersionMatch');
+  const continueToken = queryValue('continue');
+  const initialEvents = queryValue('sendInitialEvents');
+  const limit = parseIntegerParameter(query, 'limit') ?? 0;
   const messages = isWatch
-    ? watchFaults({ match, from, initial })
-    : initial !== undefined
-      ? ['sendInitialEvents is forbidden for list'].map((why) => `Forbidden: ${why}`)
-      : matchFaults({ match, from, resourceVersion });
+    ? watchOptionErrors({ match, continueToken, initialEvents })
+    : initialEvents !== undefined
+      ? ['sendInitialEvents is forbidden for list'].map((reason) => `Forbidden: ${reason}`)
+      : versionMatchErrors({ match, continueToken, resourceVersion });
   if (messages.length > 0) {
-    throw invalidOptions(
+    throw invalidOptionsError(
       'ListOptions',
       messages.map((message) => ({ field: 'resourceVersionMatch', message })),
     );
   }
   if (resourceVersion !== undefined) {
-    if (!isWatch && from !== undefined && resourceVersion !== '0') {
-      throw badRequest('specifying resource version is not allowed when using continue');
+    if (!isWatch && continueToken !== undefined && resourceVersion !== '0') {
+      throw badRequestError('specifying resource version is not allowed when using continue');
     }
-    checkVersion(resourceVersion, isWatch);
+    validateResourceVersion(resourceVersion, isWatch);
   }
   return {
     limit: Math.max(limit, 0),
-    continue: from,
+    continue: continueToken,
     resourceVersion,
     isExact: match === 'Exact',
-    sendInitialEvents: initial === undefined ? undefined : isTrue(initial),
+    sendInitialEvents: initialEvents === undefined ? undefined : isTrueQueryValue(initialEvents),
   };
 }
 
 /** Refuses a version that is none. */
-export function checkVersion(version: string, isPlain: boolean): void {
+export function validateResourceVersion(version: string, isInternalError: boolean): void {
   if (/^\d+$/.test(version)) return;
   const quoted = JSON.stringify(version);
-  const why = `resourceVersion: Invalid value: ${quoted}: strconv.ParseUint: parsing ${quoted}: invalid syntax`;
-  throw isPlain ? failure(why) : badRequest(`invalid resource version: ${why}`);
+  const reason = `resourceVersion: Invalid value: ${quoted}: strconv.ParseUint: parsing ${quoted}: invalid syntax`;
+  throw isInternalError ? internalServerError(reason) : badRequestError(`invalid resource version: ${reason}`);
 }
 
-export function isTrue(value: string | null): boolean {
+export function isTrueQueryValue(value: string | null): boolean {
   return value === 'true' || value === '1';
 }
 
-interface Asked {
+interface ListQuery {
   readonly match: string | undefined;
-  readonly from: string | undefined;
+  readonly continueToken: string | undefined;
 }
 
-function watchFaults({ match, from, initial }: Asked & { readonly initial: string | undefined }): string[] {
-  if (from !== undefined) return ['Forbidden: resourceVersionMatch is forbidden when continue is provided'];
-  if (initial === undefined) {
-    const why = 'resourceVersionMatch is forbidden for watch unless sendInitialEvents is provided';
-    return match === undefined ? [] : [`Forbidden: ${why}`];
+function watchOptionErrors({
+  match,
+  continueToken,
+  initialEvents,
+}: ListQuery & { readonly initialEvents: string | undefined }): string[] {
+  if (continueToken !== undefined) return ['Forbidden: resourceVersionMatch is forbidden when continue is provided'];
+  if (initialEvents === undefined) {
+    const reason = 'resourceVersionMatch is forbidden for watch unless sendInitialEvents is provided';
+    return match === undefined ? [] : [`Forbidden: ${reason}`];
   }
   if (match === 'NotOlderThan') return [];
-  const needs = 'Forbidden: sendInitialEvents requires setting resourceVersionMatch to NotOlderThan';
-  return match === undefined ? [needs] : [needs, unsupportedValue(match, ['NotOlderThan'])];
+  const requirement = 'Forbidden: sendInitialEvents requires setting resourceVersionMatch to NotOlderThan';
+  return match === undefined ? [requirement] : [requirement, unsupportedValue(match, ['NotOlderThan'])];
 }
 
-function matchFaults(asked: Asked & { readonly resourceVersion: string | undefined }): string[] {
-  const { match, from, resourceVersion } = asked;
+function versionMatchErrors(listQuery: ListQuery & { readonly resourceVersion: string | undefined }): string[] {
+  const { match, continueToken, resourceVersion } = listQuery;
   if (match === undefined) return [];
-  const faults: string[] = [];
-  if (from !== undefined) faults.push('Forbidden: resourceVersionMatch is forbidden when continue is provided');
+  const errors: string[] = [];
+  if (continueToken !== undefined)
+    errors.push('Forbidden: resourceVersionMatch is forbidden when continue is provided');
   if (resourceVersion === undefined) {
-    faults.push('Forbidden: resourceVersionMatch is forbidden unless resourceVersion is provided');
+    errors.push('Forbidden: resourceVersionMatch is forbidden unless resourceVersion is provided');
   }
   if (!['Exact', 'NotOlderThan'].includes(match)) {
-    faults.push(unsupportedValue(match, ['Exact', 'NotOlderThan', '']));
+    errors.push(unsupportedValue(match, ['Exact', 'NotOlderThan', '']));
   } else if (match === 'Exact' && resourceVersion === '0') {
-    faults.push('Forbidden: resourceVersionMatch "exact" is forbidden for resourceVersion "0"');
+    errors.push('Forbidden: resourceVersionMatch "exact" is forbidden for resourceVersion "0"');
   }
-  return faults;
+  return errors;
 }
 
-const POLICIES = ['Foreground', 'Background', 'Orphan'];
+const PROPAGATION_POLICIES = ['Foreground', 'Background', 'Orphan'];
 
-function dryRunFaults(values: readonly string[]): Cause[] {
+function dryRunErrors(values: readonly string[]): StatusCause[] {
   if (values.every((value) => value === 'All')) return [];
   return [{ field: 'dryRun', message: `Unsupported value: ${JSON.stringify(values)}: supported values: "All"` }];
 }
 
 function unsupportedValue(value: string, supported: readonly string[]): string {
-  const list = supported.map((one) => JSON.stringify(one)).join(', ');
+  const list = supported.map((item) => JSON.stringify(item)).join(', ');
   return `Unsupported value: ${JSON.stringify(value)}: supported values: ${list}`;
 }
 
-function whole(query: URLSearchParams, name: string): number | undefined {
+function parseIntegerParameter(query: URLSearchParams, name: string): number | undefined {
   const text = query.get(name);
   if (text === null || text === '') return undefined;
-  if (!/^[-+]?\d+$/.test(text)) throw badRequest(`strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`);
+  if (!/^[-+]?\d+$/.test(text))
+    throw badRequestError(`strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`);
   return Number(text);
 }

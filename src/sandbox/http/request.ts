@@ -1,9 +1,9 @@
 import type { IncomingMessage } from 'node:http';
-import { Refusal } from '../refusal.ts';
-import { fromProtobuf, PROTOBUF } from './body/protobuf.ts';
+import { StatusError } from '../refusal.ts';
+import { decodeProtobufObject, PROTOBUF_MEDIA_TYPE } from './body/protobuf.ts';
 
 /** What a request asks for, before it is known whether that exists. */
-export interface Target {
+export interface ResourcePath {
   readonly group: string;
   readonly version: string;
   readonly namespace: string | undefined;
@@ -13,7 +13,7 @@ export interface Target {
 }
 
 /** The target of a resource's path; undefined for other paths, such as those of discovery. */
-export function targetOf(path: string): Target | undefined {
+export function parseResourcePath(path: string): ResourcePath | undefined {
   const parts = path.split('/').slice(1).map(decodeURIComponent);
   const [root] = parts;
   if (root !== 'api' && root !== 'apis') return undefined;
@@ -21,36 +21,42 @@ export function targetOf(path: string): Target | undefined {
   const rest = parts.slice(root === 'api' ? 2 : 3);
   if (rest.length === 0 || rest[0] === '') return undefined;
   // `namespaces/a/pods/b` is a Pod; `namespaces/a` and `namespaces/a/status` are about the Namespace itself.
-  const isInside = rest[0] === 'namespaces' && rest.length > 2 && !OF_NAMESPACES.has(rest[2] ?? '');
-  const [plural = '', name, subresource] = isInside ? rest.slice(2) : rest;
-  return { group, version, namespace: isInside ? rest[1] : undefined, plural, name, subresource };
+  const isNamespaced = rest[0] === 'namespaces' && rest.length > 2 && !NAMESPACE_SUBRESOURCES.has(rest[2] ?? '');
+  const [plural = '', name, subresource] = isNamespaced ? rest.slice(2) : rest;
+  return { group, version, namespace: isNamespaced ? rest[1] : undefined, plural, name, subresource };
 }
 
-export interface Body {
+export interface RequestBody {
   readonly contentType: string | undefined;
   readonly text: string;
 }
 
-const OF_NAMESPACES = new Set(['status', 'finalize']);
-const LONGEST_BODY = 3 * 1024 * 1024;
+const NAMESPACE_SUBRESOURCES = new Set(['status', 'finalize']);
+const MAX_BODY_BYTES = 3 * 1024 * 1024;
 
 /** The body, of protobuf as JSON; `TooLarge` beyond what the real server takes. */
-export async function bodyOf(request: IncomingMessage): Promise<Body> {
-  const bytes = await bytesOf(request);
+export async function readRequestBody(request: IncomingMessage): Promise<RequestBody> {
+  const bytes = await readBodyBytes(request);
   const contentType = request.headers['content-type'];
-  const object = mediaTypeOf(contentType) === PROTOBUF ? fromProtobuf(bytes) : undefined;
+  const object = mediaTypeOf(contentType) === PROTOBUF_MEDIA_TYPE ? decodeProtobufObject(bytes) : undefined;
   if (object !== undefined) return { contentType: 'application/json', text: JSON.stringify(object) };
   return { contentType, text: bytes.toString('utf8') };
 }
 
-async function bytesOf(request: IncomingMessage): Promise<Buffer> {
+async function readBodyBytes(request: IncomingMessage): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     length += chunk.length;
-    if (length > LONGEST_BODY) {
-      const why = `limit is ${LONGEST_BODY}`;
-      throw new Refusal('BadRequest', `Request entity is too large: ${why}`, 413, undefined, 'RequestEntityTooLarge');
+    if (length > MAX_BODY_BYTES) {
+      const detail = `limit is ${MAX_BODY_BYTES}`;
+      throw new StatusError(
+        'BadRequest',
+        `Request entity is too large: ${detail}`,
+        413,
+        undefined,
+        'RequestEntityTooLarge',
+      );
     }
     chunks.push(chunk);
   }

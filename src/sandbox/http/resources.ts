@@ -1,33 +1,39 @@
 import type { ListOptions } from '../../kube/client.ts';
-import { type KubeObject, type ObjectRef, type ResourceType, resourceName } from '../../kube/object.ts';
-import type { SandboxApi, Write } from '../api/api.ts';
-import { checkType, OTHER_NAMESPACE } from '../api/identity.ts';
+import { type KubeObject, type ObjectRef, type ResourceType, qualifiedResourceName } from '../../kube/object.ts';
+import type { SandboxApi, SandboxWriteOptions } from '../api/api.ts';
+import { assertTypeMatches, NAMESPACE_MISMATCH_MESSAGE } from '../api/identity.ts';
 import { type JsonObject, recordAt } from '../json.ts';
-import { badRequest, methodNotAllowed, notFound, notServed, unsupported } from '../refusal.ts';
-import type { Served } from '../store/registry.ts';
-import { configIn, deleteOptionsIn, objectIn } from './body/body.ts';
-import { patchFor } from './body/patches.ts';
-import { checkEventFields, CoreEvent, eventAsCore, eventAsNew } from './events.ts';
-import { EVICTION, evict } from './eviction.ts';
-import { logOf } from './logs.ts';
-import { type Form, formFor } from './negotiation.ts';
 import {
-  checkVersion,
-  deleteParameters,
-  isTrue,
-  listParameters,
-  type WriteOptions,
-  writeParameters,
+  badRequestError,
+  methodNotAllowedError,
+  notFoundError,
+  resourceNotServedError,
+  notEmulatedError,
+} from '../refusal.ts';
+import type { ServedResourceType } from '../store/registry.ts';
+import { parseApplyBody, parseDeleteOptionsBody, parseObjectBody } from './body/body.ts';
+import { parsePatchRequest } from './body/patches.ts';
+import { validateEventFieldSelector, CoreV1EventType, toCoreV1Event, toEventsV1Event } from './events.ts';
+import { EVICTION_TYPE, evictPod } from './eviction.ts';
+import { simulatedContainerLog } from './logs.ts';
+import { type ResponseFormat, negotiateResponseFormat } from './negotiation.ts';
+import {
+  validateResourceVersion,
+  parseDeleteParameters,
+  isTrueQueryValue,
+  parseListParameters,
+  type WriteOptionsKind,
+  parseWriteParameters,
 } from './options.ts';
-import { type Body, mediaTypeOf, type Target } from './request.ts';
-import { scaleOf, scalingOf, withScale } from './scale.ts';
-import { shapeList, shapeObject } from './shape.ts';
-import { eventsFor } from './stream.ts';
-import { refusalOfUnserved } from './unserved.ts';
+import { type RequestBody, mediaTypeOf, type ResourcePath } from './request.ts';
+import { toScaleObject, getScaleFieldPaths, withReplicasFromScale } from './scale.ts';
+import { formatListResponse, formatObjectResponse } from './shape.ts';
+import { streamWatchEvents } from './stream.ts';
+import { unsupportedKindError } from './unserved.ts';
 
-export interface Call {
+export interface ResourceRequest {
   readonly method: string;
-  readonly target: Target;
+  readonly target: ResourcePath;
   readonly query: URLSearchParams;
   readonly accept: string | undefined;
   readonly contentType: string | undefined;
@@ -39,7 +45,7 @@ export interface Call {
   readonly warn: (warning: string) => void;
 }
 
-export interface Reply {
+export interface ResourceResponse {
   readonly code: number;
   readonly body: object;
   /** Of a watch, instead of the body. */
@@ -49,79 +55,88 @@ export interface Reply {
 }
 
 /** What is asked for, once it is known to be served. */
-interface Subject {
+interface RequestContext {
   readonly api: SandboxApi;
-  readonly served: Served;
+  readonly served: ServedResourceType;
   /** As the client named it: Events go by two names. */
-  readonly asked: ResourceType;
-  readonly call: Call;
-  readonly form: Form;
+  readonly requestedType: ResourceType;
+  readonly call: ResourceRequest;
+  readonly form: ResponseFormat;
 }
 
 /** One request about resources. */
-export async function handle(api: SandboxApi, call: Call): Promise<Reply> {
+export async function handleResourceRequest(api: SandboxApi, call: ResourceRequest): Promise<ResourceResponse> {
   const { target, method } = call;
-  const found = servedAt(api, target);
-  if (found === undefined) throw refusalOfUnserved(target) ?? notServed();
+  const resolved = resolveServedType(api, target);
+  if (resolved === undefined) throw unsupportedKindError(target) ?? resourceNotServedError();
   const { name, subresource } = target;
-  const isList = name === undefined && !isTrue(call.query.get('watch'));
-  const form = formFor(call.accept, isList, found.served.custom);
-  const subject: Subject = { api, ...found, call, form };
-  if (subresource === 'scale') return scale(subject, refOf(target, name ?? ''));
-  if (subresource === 'eviction' && found.served.type.kind === 'Pod')
-    return eviction(subject, refOf(target, name ?? ''));
-  if (subresource === 'status' && !found.served.hasStatus) {
-    throw found.served.custom ? notFound(resourceName(found.asked), name ?? '') : notServed();
+  const isList = name === undefined && !isTrueQueryValue(call.query.get('watch'));
+  const form = negotiateResponseFormat(call.accept, isList, resolved.served.custom);
+  const context: RequestContext = { api, ...resolved, call, form };
+  if (subresource === 'scale') return handleScale(context, refOf(target, name ?? ''));
+  if (subresource === 'eviction' && resolved.served.type.kind === 'Pod')
+    return handleEviction(context, refOf(target, name ?? ''));
+  if (subresource === 'status' && !resolved.served.hasStatus) {
+    throw resolved.served.custom
+      ? notFoundError(qualifiedResourceName(resolved.requestedType), name ?? '')
+      : resourceNotServedError();
   }
-  if (subresource === 'log' && method === 'GET' && found.served.type.kind === 'Pod')
-    return { code: 200, body: {}, text: logOf(api.get(found.served.type, refOf(target, name ?? '')), call.query) };
+  if (subresource === 'log' && method === 'GET' && resolved.served.type.kind === 'Pod')
+    return {
+      code: 200,
+      body: {},
+      text: simulatedContainerLog(api.get(resolved.served.type, refOf(target, name ?? '')), call.query),
+    };
   if (subresource !== undefined && subresource !== 'status') {
-    const why = OF_PROGRAMS.has(subresource)
+    const hint = STREAMING_SUBRESOURCES.has(subresource)
       ? ', because simulated Pods run no processes. Use `kubectl describe pod` to see the container status'
       : '';
-    throw unsupported(`the subresource ${subresource} of ${resourceName(found.asked)}${why}`);
+    throw notEmulatedError(`the subresource ${subresource} of ${qualifiedResourceName(resolved.requestedType)}${hint}`);
   }
-  if (!allows(subject)) throw methodNotAllowed();
+  if (!isMethodAllowed(context)) throw methodNotAllowedError();
   switch (method) {
     case 'GET':
     case 'HEAD':
-      return name === undefined ? collection(subject) : read(subject, refOf(target, name));
+      return name === undefined ? handleListOrWatch(context) : handleGet(context, refOf(target, name));
     case 'POST':
-      return create(subject);
+      return handleCreate(context);
     case 'PUT':
-      return replace(subject);
+      return handleReplace(context);
     case 'PATCH':
-      return patch(subject, refOf(target, name ?? ''));
+      return handlePatch(context, refOf(target, name ?? ''));
     default:
-      return name === undefined ? deleteAll(subject) : deleteOne(subject, refOf(target, name));
+      return name === undefined ? handleDeleteCollection(context) : handleDelete(context, refOf(target, name));
   }
 }
 
-const OF_PROGRAMS = new Set(['attach', 'exec', 'portforward']);
+const STREAMING_SUBRESOURCES = new Set(['attach', 'exec', 'portforward']);
 
 /** The paths of custom resources are looked at less closely than those of built-in kinds. */
-function allows({ call: { method, target }, asked, served }: Subject): boolean {
+function isMethodAllowed({ call: { method, target }, requestedType, served }: RequestContext): boolean {
   const { name, namespace } = target;
-  const isWhole = asked.namespaced && namespace === undefined;
+  const isAllNamespaces = requestedType.namespaced && namespace === undefined;
   switch (method) {
     case 'GET':
     case 'HEAD':
       return true;
     case 'POST':
-      return (name === undefined || served.custom) && !isWhole;
+      return (name === undefined || served.custom) && !isAllNamespaces;
     case 'PUT':
-      return (name !== undefined || served.custom) && !isWhole;
+      return (name !== undefined || served.custom) && !isAllNamespaces;
     case 'PATCH':
-      return name !== undefined && !isWhole;
+      return name !== undefined && !isAllNamespaces;
     case 'DELETE':
-      return name !== undefined || (!isWhole && asked.kind !== 'Namespace');
+      return name !== undefined || (!isAllNamespaces && requestedType.kind !== 'Namespace');
     default:
       return false;
   }
 }
 
-function servedAt(api: SandboxApi, target: Target): Pick<Subject, 'served' | 'asked'> | undefined {
-  const isCoreEvent = target.group === '' && target.plural === CoreEvent.plural;
+function resolveServedType(
+  api: SandboxApi,
+  target: ResourcePath,
+): Pick<RequestContext, 'served' | 'requestedType'> | undefined {
+  const isCoreEvent = target.group === '' && target.plural === CoreV1EventType.plural;
   const served = api.registry
     .all()
     .find(({ type }) =>
@@ -130,104 +145,118 @@ function servedAt(api: SandboxApi, target: Target): Pick<Subject, 'served' | 'as
         : type.group === target.group && type.version === target.version && type.plural === target.plural,
     );
   if (served === undefined) return undefined;
-  const asked = isCoreEvent ? CoreEvent : served.type;
-  if (!asked.namespaced && target.namespace !== undefined) return undefined;
-  return { served, asked };
+  const requestedType = isCoreEvent ? CoreV1EventType : served.type;
+  if (!requestedType.namespaced && target.namespace !== undefined) return undefined;
+  return { served, requestedType };
 }
 
-function refOf({ namespace }: Target, name: string): ObjectRef {
+function refOf({ namespace }: ResourcePath, name: string): ObjectRef {
   return namespace === undefined ? { name } : { namespace, name };
 }
 
-function one(subject: Subject, object: KubeObject, code = 200): Reply {
-  const { served, asked, form, call, api } = subject;
-  const shown = asked === CoreEvent ? eventAsCore(object) : object;
-  return { code, body: shapeObject(served, shown, form, call.query, api.clock.now()) };
+function objectResponse(context: RequestContext, object: KubeObject, code = 200): ResourceResponse {
+  const { served, requestedType, form, call, api } = context;
+  const converted = requestedType === CoreV1EventType ? toCoreV1Event(object) : object;
+  return { code, body: formatObjectResponse(served, converted, form, call.query, api.clock.now()) };
 }
 
-function read(subject: Subject, ref: ObjectRef): Reply {
-  const version = subject.call.query.get('resourceVersion');
-  if (version !== null && version !== '') checkVersion(version, true);
-  return one(subject, subject.api.get(subject.served.type, ref));
+function handleGet(context: RequestContext, ref: ObjectRef): ResourceResponse {
+  const version = context.call.query.get('resourceVersion');
+  if (version !== null && version !== '') validateResourceVersion(version, true);
+  return objectResponse(context, context.api.get(context.served.type, ref));
 }
 
-function collection(subject: Subject): Reply {
-  const { api, served, asked, call, form } = subject;
+function handleListOrWatch(context: RequestContext): ResourceResponse {
+  const { api, served, requestedType, call, form } = context;
   const { query, target } = call;
-  if (served.type.kind === 'Event') checkEventFields(asked.group, query.get('fieldSelector') ?? '');
-  if (isTrue(query.get('watch'))) {
-    const events = eventsFor({ api, served, asked, form, query, namespace: target.namespace, signal: call.signal });
+  if (served.type.kind === 'Event') validateEventFieldSelector(requestedType.group, query.get('fieldSelector') ?? '');
+  if (isTrueQueryValue(query.get('watch'))) {
+    const events = streamWatchEvents({
+      api,
+      served,
+      requestedType,
+      form,
+      query,
+      namespace: target.namespace,
+      signal: call.signal,
+    });
     return { code: 200, body: {}, events };
   }
-  const { limit, continue: from, resourceVersion, isExact } = listParameters(query, false);
+  const { limit, continue: continueToken, resourceVersion, isExact } = parseListParameters(query, false);
   const list = api.list(served.type, {
-    ...selection(query, target),
+    ...listOptionsFromQuery(query, target),
     limit,
-    ...(from === undefined ? {} : { continue: from }),
-    ...(isExact && resourceVersion !== undefined ? { exactly: resourceVersion } : {}),
+    ...(continueToken === undefined ? {} : { continue: continueToken }),
+    ...(isExact && resourceVersion !== undefined ? { exactResourceVersion: resourceVersion } : {}),
   });
-  const items = asked === CoreEvent ? list.items.map(eventAsCore) : list.items;
-  return { code: 200, body: shapeList(served, asked, { ...list, items }, form, query, api.clock.now()) };
+  const items = requestedType === CoreV1EventType ? list.items.map(toCoreV1Event) : list.items;
+  return {
+    code: 200,
+    body: formatListResponse(served, requestedType, { ...list, items }, form, query, api.clock.now()),
+  };
 }
 
-function create(subject: Subject): Reply {
-  const { api, served } = subject;
-  const write = writeOf(subject, 'CreateOptions');
-  const object = incoming(subject, write);
-  return one(subject, api.create(served.type, object, write), 201);
+function handleCreate(context: RequestContext): ResourceResponse {
+  const { api, served } = context;
+  const write = buildWriteOptions(context, 'CreateOptions');
+  const object = decodeRequestObject(context, write);
+  return objectResponse(context, api.create(served.type, object, write), 201);
 }
 
-function replace(subject: Subject): Reply {
-  const { api, served, call } = subject;
-  const write = writeOf(subject, 'UpdateOptions');
-  const object = incoming(subject, write);
-  const given = object.metadata.name as string | undefined;
+function handleReplace(context: RequestContext): ResourceResponse {
+  const { api, served, call } = context;
+  const write = buildWriteOptions(context, 'UpdateOptions');
+  const object = decodeRequestObject(context, write);
+  const bodyName = object.metadata.name as string | undefined;
   const name = call.target.name ?? '';
-  if (given === undefined || given === '' || name === '') throw badRequest('name must be provided');
-  if (given !== name) {
-    throw badRequest(`the name of the object (${given}) does not match the name on the URL (${name})`);
+  if (bodyName === undefined || bodyName === '' || name === '') throw badRequestError('name must be provided');
+  if (bodyName !== name) {
+    throw badRequestError(`the name of the object (${bodyName}) does not match the name on the URL (${name})`);
   }
-  return one(subject, api.replace(served.type, object, write));
+  return objectResponse(context, api.replace(served.type, object, write));
 }
 
-function patch(subject: Subject, ref: ObjectRef): Reply {
-  const { api, served, call } = subject;
+function handlePatch(context: RequestContext, ref: ObjectRef): ResourceResponse {
+  const { api, served, call } = context;
   const mediaType = mediaTypeOf(call.contentType);
   const isApply = mediaType === 'application/apply-patch+yaml';
-  const write = writeOf(subject, 'PatchOptions', isApply);
+  const write = buildWriteOptions(context, 'PatchOptions', isApply);
   if (!isApply) {
-    const change = patchFor(mediaType, call.body, served);
-    return one(subject, api.patch(served.type, ref, change, write));
+    const change = parsePatchRequest(mediaType, call.body, served);
+    return objectResponse(context, api.patch(served.type, ref, change, write));
   }
-  const config = configIn(bodyOf(call), subject.asked, write.fieldValidation === 'Strict');
+  const config = parseApplyBody(requestBodyOf(call), context.requestedType, write.fieldValidation === 'Strict');
   const { managedFields, name, namespace } = config.metadata;
-  if (managedFields !== undefined) throw badRequest('metadata.managedFields must be nil');
+  if (managedFields !== undefined) throw badRequestError('metadata.managedFields must be nil');
   if ((name as string | undefined) === undefined || name === '') {
-    throw badRequest(`the name of the object (${ref.name} based on URL) was undeterminable: name must be provided`);
+    throw badRequestError(
+      `the name of the object (${ref.name} based on URL) was undeterminable: name must be provided`,
+    );
   }
   if (name !== ref.name) {
-    throw badRequest(`the name of the object (${name}) does not match the name on the URL (${ref.name})`);
+    throw badRequestError(`the name of the object (${name}) does not match the name on the URL (${ref.name})`);
   }
-  if (namespace !== undefined && namespace !== '' && namespace !== ref.namespace) throw badRequest(OTHER_NAMESPACE);
-  const object = subject.asked === CoreEvent ? eventAsNew(config) : config;
+  if (namespace !== undefined && namespace !== '' && namespace !== ref.namespace)
+    throw badRequestError(NAMESPACE_MISMATCH_MESSAGE);
+  const object = context.requestedType === CoreV1EventType ? toEventsV1Event(config) : config;
   const existed = api.find(served.type, ref) !== undefined;
   const applied = api.apply(served.type, object, write, ref);
-  return one(subject, applied, existed ? 200 : 201);
+  return objectResponse(context, applied, existed ? 200 : 201);
 }
 
-async function deleteOne(subject: Subject, ref: ObjectRef): Promise<Reply> {
-  const { api, served, asked } = subject;
-  const options = deleteParameters(deleteOptionsIn(bodyOf(subject.call)), subject.call.query);
+async function handleDelete(context: RequestContext, ref: ObjectRef): Promise<ResourceResponse> {
+  const { api, served, requestedType } = context;
+  const options = parseDeleteParameters(parseDeleteOptionsBody(requestBodyOf(context.call)), context.call.query);
   const before = api.get(served.type, ref);
   if (!options.dryRun) api.delete(served.type, ref, options);
-  const left = api.find(served.type, ref);
-  if (left !== undefined && left.metadata.uid === before.metadata.uid && !options.dryRun) {
-    return one(subject, left);
+  const remaining = api.find(served.type, ref);
+  if (remaining !== undefined && remaining.metadata.uid === before.metadata.uid && !options.dryRun) {
+    return objectResponse(context, remaining);
   }
-  if (RETURNED.has(served.type.kind)) {
+  if (KINDS_RETURNED_ON_DELETE.has(served.type.kind)) {
     // As it was, with the version of its deletion.
     const resourceVersion = options.dryRun ? before.metadata.resourceVersion : String(api.store.version);
-    return one(subject, { ...before, metadata: { ...before.metadata, resourceVersion } } as KubeObject);
+    return objectResponse(context, { ...before, metadata: { ...before.metadata, resourceVersion } } as KubeObject);
   }
   return {
     code: 200,
@@ -238,8 +267,8 @@ async function deleteOne(subject: Subject, ref: ObjectRef): Promise<Reply> {
       status: 'Success',
       details: {
         name: ref.name,
-        ...(asked.group === '' ? {} : { group: asked.group }),
-        kind: asked.plural,
+        ...(requestedType.group === '' ? {} : { group: requestedType.group }),
+        kind: requestedType.plural,
         uid: before.metadata.uid,
       },
     },
@@ -247,85 +276,120 @@ async function deleteOne(subject: Subject, ref: ObjectRef): Promise<Reply> {
 }
 
 /** Kinds whose deletion is answered with the object. */
-const RETURNED = new Set(['Pod', 'Service', 'ServiceAccount', 'PersistentVolumeClaim']);
+const KINDS_RETURNED_ON_DELETE = new Set(['Pod', 'Service', 'ServiceAccount', 'PersistentVolumeClaim']);
 
-function deleteAll(subject: Subject): Reply {
-  const { api, served, asked, call } = subject;
-  const options = deleteParameters(deleteOptionsIn(bodyOf(call)), call.query);
-  const list = api.list(served.type, selection(call.query, call.target));
+function handleDeleteCollection(context: RequestContext): ResourceResponse {
+  const { api, served, requestedType, call } = context;
+  const options = parseDeleteParameters(parseDeleteOptionsBody(requestBodyOf(call)), call.query);
+  const list = api.list(served.type, listOptionsFromQuery(call.query, call.target));
   // The server answers with the objects as they were.
   if (!options.dryRun) for (const { metadata } of list.items) api.delete(served.type, metadata, options);
-  return { code: 200, body: shapeList(served, asked, list, subject.form, call.query, api.clock.now()) };
+  return {
+    code: 200,
+    body: formatListResponse(served, requestedType, list, context.form, call.query, api.clock.now()),
+  };
 }
 
-function scale(subject: Subject, ref: ObjectRef): Reply {
-  const { api, served, call } = subject;
+function handleScale(context: RequestContext, ref: ObjectRef): ResourceResponse {
+  const { api, served, call } = context;
   const live = api.get(served.type, ref);
-  const scaling = scalingOf(served);
-  if (scaling === undefined) throw notFound(resourceName(served.type), ref.name);
-  const shown = (object: KubeObject): Reply => ({ code: 200, body: scaleOf(object, scaling) });
-  if (call.method === 'GET') return shown(live);
-  const write = { ...writeOf(subject, 'UpdateOptions'), subresource: 'scale' } as const;
+  const scaling = getScaleFieldPaths(served);
+  if (scaling === undefined) throw notFoundError(qualifiedResourceName(served.type), ref.name);
+  const scaleResponse = (object: KubeObject): ResourceResponse => ({ code: 200, body: toScaleObject(object, scaling) });
+  if (call.method === 'GET') return scaleResponse(live);
+  const write = { ...buildWriteOptions(context, 'UpdateOptions'), subresource: 'scale' } as const;
   if (call.method === 'PUT') {
-    const wanted = objectIn(bodyOf(call), SCALE, served, () => {}, false);
-    return shown(api.patch(served.type, ref, (object) => withScale(object, wanted, scaling), write));
+    const desiredScale = parseObjectBody(requestBodyOf(call), SCALE_TYPE, served, () => {}, false);
+    return scaleResponse(
+      api.patch(served.type, ref, (object) => withReplicasFromScale(object, desiredScale, scaling), write),
+    );
   }
-  if (call.method !== 'PATCH') throw methodNotAllowed();
-  const change = patchFor(mediaTypeOf(call.contentType), call.body, served);
-  const wanted = (object: KubeObject): JsonObject =>
-    change(scaleOf(object, scaling) as unknown as KubeObject) as JsonObject;
-  return shown(api.patch(served.type, ref, (object) => withScale(object, wanted(object), scaling), write));
+  if (call.method !== 'PATCH') throw methodNotAllowedError();
+  const change = parsePatchRequest(mediaTypeOf(call.contentType), call.body, served);
+  const desiredScale = (object: KubeObject): JsonObject =>
+    change(toScaleObject(object, scaling) as unknown as KubeObject) as JsonObject;
+  return scaleResponse(
+    api.patch(served.type, ref, (object) => withReplicasFromScale(object, desiredScale(object), scaling), write),
+  );
 }
 
-function eviction(subject: Subject, ref: ObjectRef): Reply {
-  const { api, call } = subject;
-  if (call.method !== 'POST') throw methodNotAllowed();
-  const asked = incoming({ ...subject, asked: EVICTION }, writeOf(subject, 'CreateOptions'));
-  checkType(EVICTION, asked);
-  if (asked.metadata.name !== ref.name) throw badRequest('name in URL does not match name in Eviction object');
-  evict(api, ref, deleteParameters(recordAt(asked, 'deleteOptions'), call.query));
+function handleEviction(context: RequestContext, ref: ObjectRef): ResourceResponse {
+  const { api, call } = context;
+  if (call.method !== 'POST') throw methodNotAllowedError();
+  const evictionObject = decodeRequestObject(
+    { ...context, requestedType: EVICTION_TYPE },
+    buildWriteOptions(context, 'CreateOptions'),
+  );
+  assertTypeMatches(EVICTION_TYPE, evictionObject);
+  if (evictionObject.metadata.name !== ref.name)
+    throw badRequestError('name in URL does not match name in Eviction object');
+  evictPod(api, ref, parseDeleteParameters(recordAt(evictionObject, 'deleteOptions'), call.query));
   return { code: 201, body: { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', code: 201 } };
 }
 
-const SCALE: ResourceType = { group: 'autoscaling', version: 'v1', kind: 'Scale', plural: 'scale', namespaced: true };
+const SCALE_TYPE: ResourceType = {
+  group: 'autoscaling',
+  version: 'v1',
+  kind: 'Scale',
+  plural: 'scale',
+  namespaced: true,
+};
 
 /** The object in the body of a create or replace, in the type that is stored. */
-function incoming({ asked, served, call }: Subject, { fieldValidation, warn }: Write): KubeObject {
-  const tell = fieldValidation === 'Warn' && warn !== undefined ? warn : () => {};
-  const object = objectIn(bodyOf(call), asked, served, tell, fieldValidation === 'Strict');
+function decodeRequestObject(
+  { requestedType, served, call }: RequestContext,
+  { fieldValidation, warn }: SandboxWriteOptions,
+): KubeObject {
+  const reportWarning = fieldValidation === 'Warn' && warn !== undefined ? warn : () => {};
+  const object = parseObjectBody(
+    requestBodyOf(call),
+    requestedType,
+    served,
+    reportWarning,
+    fieldValidation === 'Strict',
+  );
   const { namespace } = call.target;
   if (served.type.namespaced) {
-    const given = object.metadata.namespace;
-    if (given !== undefined && given !== '' && given !== namespace) throw badRequest(OTHER_NAMESPACE);
+    const bodyNamespace = object.metadata.namespace;
+    if (bodyNamespace !== undefined && bodyNamespace !== '' && bodyNamespace !== namespace)
+      throw badRequestError(NAMESPACE_MISMATCH_MESSAGE);
     if (namespace !== undefined) object.metadata.namespace = namespace;
   }
-  return asked === CoreEvent ? eventAsNew(object) : object;
+  return requestedType === CoreV1EventType ? toEventsV1Event(object) : object;
 }
 
-function bodyOf({ body, contentType }: Call): Body {
+function requestBodyOf({ body, contentType }: ResourceRequest): RequestBody {
   return { text: body, contentType };
 }
 
-function writeOf({ call }: Subject, options: WriteOptions, isApply = false): Write & { fieldValidation: string } {
-  const { manager, ...parameters } = writeParameters(call.query, options, isApply);
+function buildWriteOptions(
+  { call }: RequestContext,
+  options: WriteOptionsKind,
+  isApply = false,
+): SandboxWriteOptions & { fieldValidation: string } {
+  const { manager, ...parameters } = parseWriteParameters(call.query, options, isApply);
   return {
     ...parameters,
-    manager: manager ?? managerFrom(call.userAgent),
+    manager: manager ?? managerFromUserAgent(call.userAgent),
     subresource: call.target.subresource === 'status' ? ('status' as const) : undefined,
     warn: call.warn,
   };
 }
 
 /** As the server names a client that does not say who it is. */
-function managerFrom(userAgent: string | undefined): string {
+function managerFromUserAgent(userAgent: string | undefined): string {
   const [name = ''] = (userAgent ?? '').split('/');
   return name === '' ? 'unknown' : name;
 }
 
-function selection(query: URLSearchParams, { namespace }: Target): ListOptions {
-  const given = (name: 'labelSelector' | 'fieldSelector'): object => {
+function listOptionsFromQuery(query: URLSearchParams, { namespace }: ResourcePath): ListOptions {
+  const selectorOption = (name: 'labelSelector' | 'fieldSelector'): object => {
     const value = query.get(name);
     return value === null || value === '' ? {} : { [name]: value };
   };
-  return { ...(namespace === undefined ? {} : { namespace }), ...given('labelSelector'), ...given('fieldSelector') };
+  return {
+    ...(namespace === undefined ? {} : { namespace }),
+    ...selectorOption('labelSelector'),
+    ...selectorOption('fieldSelector'),
+  };
 }

@@ -1,12 +1,12 @@
 /** What a client asks about itself (`kubectl auth can-i`, `whoami`): in the sandbox everybody may do everything. */
-export function reviewFor(method: string, path: string): object | undefined {
-  const answer = ANSWERS.find(({ apiVersion, plural }) => path === `/apis/${apiVersion}/${plural}`);
-  if (method !== 'POST' || answer === undefined) return undefined;
-  const { plural: _, ...review } = answer;
+export function handleSelfSubjectReview(method: string, path: string): object | undefined {
+  const response = REVIEW_RESPONSES.find(({ apiVersion, plural }) => path === `/apis/${apiVersion}/${plural}`);
+  if (method !== 'POST' || response === undefined) return undefined;
+  const { plural: _, ...review } = response;
   return { ...review, metadata: {} };
 }
 
-const ANSWERS = [
+const REVIEW_RESPONSES = [
   {
     apiVersion: 'authorization.k8s.io/v1',
     kind: 'SelfSubjectAccessReview',

@@ -1,9 +1,9 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { isRecord, type JsonObject, recordAt, recordsAt } from '../json.ts';
-import type { Served } from '../store/registry.ts';
+import type { ServedResourceType } from '../store/registry.ts';
 
 /** Where an object keeps its number of replicas, and how it names the Pods it counts. */
-export interface Scaling {
+export interface ScaleFieldPaths {
   readonly spec: readonly string[];
   readonly status: readonly string[];
   /** Of a selector written as text; a workload has it as `spec.selector`. */
@@ -11,60 +11,65 @@ export interface Scaling {
 }
 
 /** Undefined for a type that has no subresource scale. */
-export function scalingOf({ type, definition }: Served): Scaling | undefined {
-  if (definition === undefined) return WORKLOADS.has(type.kind) ? WORKLOAD : undefined;
+export function getScaleFieldPaths({ type, definition }: ServedResourceType): ScaleFieldPaths | undefined {
+  if (definition === undefined) return WORKLOAD_KINDS.has(type.kind) ? WORKLOAD_SCALE_PATHS : undefined;
   const version = recordsAt(definition, 'spec', 'versions').find(({ name }) => name === type.version);
   const scale = recordAt(version, 'subresources')['scale'];
   if (!isRecord(scale)) return undefined;
   const { specReplicasPath, statusReplicasPath, labelSelectorPath } = scale;
   return {
-    spec: stepsOf(specReplicasPath),
-    status: stepsOf(statusReplicasPath),
-    selector: labelSelectorPath === undefined ? undefined : stepsOf(labelSelectorPath),
+    spec: splitFieldPath(specReplicasPath),
+    status: splitFieldPath(statusReplicasPath),
+    selector: labelSelectorPath === undefined ? undefined : splitFieldPath(labelSelectorPath),
   };
 }
 
 /** autoscaling/v1 Scale. */
-export function scaleOf(object: KubeObject, scaling: Scaling): JsonObject {
+export function toScaleObject(object: KubeObject, paths: ScaleFieldPaths): JsonObject {
   const { name, namespace, uid, resourceVersion, creationTimestamp } = object.metadata;
-  const selector = scaling === WORKLOAD ? textOf(object) : scaling.selector && at(object, scaling.selector);
-  const replicas = at(object, scaling.spec);
+  const selector =
+    paths === WORKLOAD_SCALE_PATHS ? formatMatchLabels(object) : paths.selector && getAtPath(object, paths.selector);
+  const replicas = getAtPath(object, paths.spec);
   return {
     kind: 'Scale',
     apiVersion: 'autoscaling/v1',
     metadata: { name, namespace, uid, resourceVersion, creationTimestamp },
     spec: replicas === undefined || replicas === 0 ? {} : { replicas },
     status: {
-      replicas: at(object, scaling.status) ?? 0,
+      replicas: getAtPath(object, paths.status) ?? 0,
       ...(selector === undefined || selector === '' ? {} : { selector }),
     },
   };
 }
 
 /** The object with the replicas that a Scale asks for. */
-export function withScale(object: KubeObject, scale: JsonObject, { spec }: Scaling): KubeObject {
-  return set(object, spec, recordAt(scale, 'spec')['replicas'] ?? 0) as KubeObject;
+export function withReplicasFromScale(object: KubeObject, scale: JsonObject, { spec }: ScaleFieldPaths): KubeObject {
+  return setAtPath(object, spec, recordAt(scale, 'spec')['replicas'] ?? 0) as KubeObject;
 }
 
-const WORKLOADS = new Set(['Deployment', 'StatefulSet', 'ReplicaSet']);
-const WORKLOAD: Scaling = { spec: ['spec', 'replicas'], status: ['status', 'replicas'], selector: undefined };
+const WORKLOAD_KINDS = new Set(['Deployment', 'StatefulSet', 'ReplicaSet']);
+const WORKLOAD_SCALE_PATHS: ScaleFieldPaths = {
+  spec: ['spec', 'replicas'],
+  status: ['status', 'replicas'],
+  selector: undefined,
+};
 
 /** `.spec.replicas`: nothing else is allowed there. */
-function stepsOf(path: unknown): string[] {
+function splitFieldPath(path: unknown): string[] {
   return String(path).split('.').slice(1);
 }
 
-function textOf(workload: KubeObject): string {
+function formatMatchLabels(workload: KubeObject): string {
   const labels = recordAt(workload, 'spec', 'selector', 'matchLabels');
   const parts = Object.entries(labels).map(([key, value]) => `${key}=${String(value)}`);
   return parts.sort().join(',');
 }
 
-function at(object: JsonObject, path: readonly string[]): unknown {
+function getAtPath(object: JsonObject, path: readonly string[]): unknown {
   return path.reduce<unknown>((value, key) => (isRecord(value) ? value[key] : undefined), object);
 }
 
-function set(record: JsonObject, [key, ...rest]: readonly string[], value: unknown): JsonObject {
+function setAtPath(record: JsonObject, [key, ...rest]: readonly string[], value: unknown): JsonObject {
   if (key === undefined) return record;
-  return { ...record, [key]: rest.length === 0 ? value : set(recordAt(record, key), rest, value) };
+  return { ...record, [key]: rest.length === 0 ? value : setAtPath(recordAt(record, key), rest, value) };
 }

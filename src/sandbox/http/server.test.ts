@@ -1,18 +1,18 @@
 import { request } from 'node:http';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { testWorld } from '../test-world.ts';
-import { startHttp, type HttpApi } from './server.ts';
+import { createTestCluster } from '../test-world.ts';
+import { startSandboxHttpServer, type SandboxHttpServer } from './server.ts';
 
-let world: ReturnType<typeof testWorld>;
-let api: HttpApi;
+let world: ReturnType<typeof createTestCluster>;
+let api: SandboxHttpServer;
 beforeEach(async () => {
-  world = testWorld({});
-  api = await startHttp({ world });
+  world = createTestCluster({});
+  api = await startSandboxHttpServer({ world });
 });
 afterEach(() => api.close());
 
 /** As a browser sends it: `fetch` sets these headers itself. */
-function statusOf(method: string, headers: Record<string, string>): Promise<number | undefined> {
+function sendFaultRequest(method: string, headers: Record<string, string>): Promise<number | undefined> {
   return new Promise((resolve, reject) => {
     request(`${api.url}/sandbox/faults/slow:2`, { method, headers }, (response) => {
       response.resume();
@@ -26,9 +26,9 @@ function statusOf(method: string, headers: Record<string, string>): Promise<numb
 it.each([{ Origin: 'https://elsewhere.example' }, { Host: 'elsewhere.example' }])(
   'a page of another site begins no fault: %j',
   async (headers) => {
-    expect(await statusOf('POST', headers)).toBe(403);
+    expect(await sendFaultRequest('POST', headers)).toBe(403);
     expect(world.faults.list).toEqual([]);
-    expect(await statusOf('POST', {})).toBe(200);
+    expect(await sendFaultRequest('POST', {})).toBe(200);
     expect(world.faults.list).toHaveLength(1);
   },
 );

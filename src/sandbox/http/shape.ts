@@ -1,54 +1,55 @@
 import type { KubeList } from '../../kube/client.ts';
 import { apiVersionOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
-import type { Served } from '../store/registry.ts';
-import type { Form } from './negotiation.ts';
-import { type IncludeObject, tableFor } from './tables/table.ts';
+import type { ServedResourceType } from '../store/registry.ts';
+import type { ResponseFormat } from './negotiation.ts';
+import { type IncludeObject, buildKubectlTable } from './tables/table.ts';
 
 /** An object as the client asked for it. */
-export function shapeObject(
-  served: Served,
+export function formatObjectResponse(
+  served: ServedResourceType,
   object: KubeObject,
-  form: Form,
+  format: ResponseFormat,
   query: URLSearchParams,
   now: number,
   withoutColumns = false,
 ): object {
   const { resourceVersion = '' } = object.metadata;
-  if (form === 'table') {
-    const includeObject = includedBy(query);
-    return tableFor(served, [object], { includeObject, now, metadata: { resourceVersion }, withoutColumns });
+  if (format === 'table') {
+    const includeObject = parseIncludeObject(query);
+    return buildKubectlTable(served, [object], { includeObject, now, metadata: { resourceVersion }, withoutColumns });
   }
-  return form === 'metadata' ? partial(object) : object;
+  return format === 'metadata' ? toPartialObjectMetadata(object) : object;
 }
 
 /** A list as the client asked for it. The server leaves out what kind the items of built-in types are. */
-export function shapeList(
-  served: Served,
-  asked: ResourceType,
+export function formatListResponse(
+  served: ServedResourceType,
+  requestedType: ResourceType,
   list: KubeList,
-  form: Form,
+  format: ResponseFormat,
   query: URLSearchParams,
   now: number,
 ): object {
   const { metadata, items } = list;
-  if (form === 'table') return tableFor(served, items, { includeObject: includedBy(query), now, metadata });
-  if (form === 'metadata') {
+  if (format === 'table')
+    return buildKubectlTable(served, items, { includeObject: parseIncludeObject(query), now, metadata });
+  if (format === 'metadata') {
     const kind = 'PartialObjectMetadataList';
-    return { kind, apiVersion: 'meta.k8s.io/v1', metadata, items: items.map(partial) };
+    return { kind, apiVersion: 'meta.k8s.io/v1', metadata, items: items.map(toPartialObjectMetadata) };
   }
   return {
-    kind: `${asked.kind}List`,
-    apiVersion: apiVersionOf(asked),
+    kind: `${requestedType.kind}List`,
+    apiVersion: apiVersionOf(requestedType),
     metadata: served.custom ? { continue: '', ...metadata } : metadata,
     items: served.custom ? items : items.map(({ kind: _1, apiVersion: _2, ...rest }) => rest),
   };
 }
 
-function partial({ metadata }: KubeObject): object {
+function toPartialObjectMetadata({ metadata }: KubeObject): object {
   return { kind: 'PartialObjectMetadata', apiVersion: 'meta.k8s.io/v1', metadata };
 }
 
-function includedBy(query: URLSearchParams): IncludeObject {
-  const asked = query.get('includeObject');
-  return asked === 'Object' || asked === 'None' ? asked : 'Metadata';
+function parseIncludeObject(query: URLSearchParams): IncludeObject {
+  const requested = query.get('includeObject');
+  return requested === 'Object' || requested === 'None' ? requested : 'Metadata';
 }

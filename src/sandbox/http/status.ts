@@ -1,25 +1,28 @@
-import { ApiError, type ApiReason } from '../../kube/errors.ts';
+import { ApiError, type ApiErrorReason } from '../../kube/errors.ts';
 import type { JsonObject } from '../json.ts';
-import { Refusal } from '../refusal.ts';
+import { StatusError } from '../refusal.ts';
 
-const REASONS: Readonly<Partial<Record<ApiReason, string>>> = {
+const STATUS_REASONS: Readonly<Partial<Record<ApiErrorReason, string>>> = {
   ServerError: 'InternalError',
   Unsupported: 'UnsupportedMediaType',
 };
 
 /** metav1.Status of a failure. */
-export function statusFor(error: unknown): { readonly code: number; readonly body: JsonObject } {
-  const known =
+export function errorToStatusResponse(error: unknown): { readonly code: number; readonly body: JsonObject } {
+  const apiError =
     error instanceof ApiError
       ? error
-      : new Refusal(
+      : new StatusError(
           'ServerError',
           `Internal error occurred: ${error instanceof Error ? error.message : String(error)}`,
           500,
         );
-  const code = known.code === 0 ? 500 : known.code;
-  const details = known instanceof Refusal ? known.details : undefined;
-  const reason = (known instanceof Refusal ? known.statusReason : undefined) ?? REASONS[known.reason] ?? known.reason;
+  const code = apiError.code === 0 ? 500 : apiError.code;
+  const details = apiError instanceof StatusError ? apiError.details : undefined;
+  const reason =
+    (apiError instanceof StatusError ? apiError.statusReason : undefined) ??
+    STATUS_REASONS[apiError.reason] ??
+    apiError.reason;
   return {
     code,
     body: {
@@ -27,7 +30,7 @@ export function statusFor(error: unknown): { readonly code: number; readonly bod
       apiVersion: 'v1',
       metadata: {},
       status: 'Failure',
-      message: known.message,
+      message: apiError.message,
       ...(reason === '' ? {} : { reason }),
       ...(details === undefined ? {} : { details: { ...details } }),
       code,

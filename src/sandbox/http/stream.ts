@@ -2,19 +2,19 @@ import type { WatchEvent } from '../../kube/client.ts';
 import { apiVersionOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { WatchStream } from '../api/watch.ts';
-import type { Served } from '../store/registry.ts';
-import { selectorFor } from '../store/selector.ts';
-import { CoreEvent, eventAsCore } from './events.ts';
-import type { Form } from './negotiation.ts';
-import { type ListParameters, listParameters } from './options.ts';
-import { shapeObject } from './shape.ts';
-import { statusFor } from './status.ts';
+import type { ServedResourceType } from '../store/registry.ts';
+import { parseListSelectors } from '../store/selector.ts';
+import { CoreV1EventType, toCoreV1Event } from './events.ts';
+import type { ResponseFormat } from './negotiation.ts';
+import { type ListParameters, parseListParameters } from './options.ts';
+import { formatObjectResponse } from './shape.ts';
+import { errorToStatusResponse } from './status.ts';
 
-export interface StreamOptions {
+export interface WatchRequestOptions {
   readonly api: SandboxApi;
-  readonly served: Served;
-  readonly asked: ResourceType;
-  readonly form: Form;
+  readonly served: ServedResourceType;
+  readonly requestedType: ResourceType;
+  readonly form: ResponseFormat;
   readonly query: URLSearchParams;
   readonly namespace: string | undefined;
   readonly signal: AbortSignal;
@@ -25,69 +25,72 @@ export interface StreamOptions {
  * `sendInitialEvents` a bookmark tells where that ends. Throws for what is asked in a wrong way; a later failure is the
  * last event.
  */
-export function eventsFor(options: StreamOptions): AsyncGenerator<object, void> {
+export function streamWatchEvents(options: WatchRequestOptions): AsyncGenerator<object, void> {
   const { served, query } = options;
-  const parameters = listParameters(query, true);
-  selectorFor(served.type.kind, { ...given(query, 'labelSelector'), ...given(query, 'fieldSelector') });
-  return events(options, parameters);
+  const parameters = parseListParameters(query, true);
+  parseListSelectors(served.type.kind, {
+    ...selectorOption(query, 'labelSelector'),
+    ...selectorOption(query, 'fieldSelector'),
+  });
+  return generateEvents(options, parameters);
 }
 
-async function* events(options: StreamOptions, parameters: ListParameters): AsyncGenerator<object, void> {
-  const { api, served, asked, form, query, namespace, signal } = options;
+async function* generateEvents(options: WatchRequestOptions, parameters: ListParameters): AsyncGenerator<object, void> {
+  const { api, served, requestedType, form, query, namespace, signal } = options;
   const selection = {
     ...(namespace === undefined ? {} : { namespace }),
-    ...given(query, 'labelSelector'),
-    ...given(query, 'fieldSelector'),
+    ...selectorOption(query, 'labelSelector'),
+    ...selectorOption(query, 'fieldSelector'),
   };
-  const asksBookmarks = query.get('allowWatchBookmarks') === 'true';
+  const allowsBookmarks = query.get('allowWatchBookmarks') === 'true';
   let isFirst = true;
-  const show = (event: WatchEvent): object => {
-    if (event.type === 'BOOKMARK') return bookmark(served, asked, event.resourceVersion);
-    const object = asked === CoreEvent ? eventAsCore(event.object) : event.object;
-    const shaped = shapeObject(served, object, form, query, api.clock.now(), !isFirst);
+  const formatEvent = (event: WatchEvent): object => {
+    if (event.type === 'BOOKMARK') return bookmarkEvent(served, requestedType, event.resourceVersion);
+    const object = requestedType === CoreV1EventType ? toCoreV1Event(event.object) : event.object;
+    const formatted = formatObjectResponse(served, object, form, query, api.clock.now(), !isFirst);
     isFirst = false;
-    return { type: event.type, object: shaped };
+    return { type: event.type, object: formatted };
   };
   const { resourceVersion: version = '', sendInitialEvents } = parameters;
   const isFromNow = version === '' || version === '0';
-  let from = version;
+  let startVersion = version;
   if (sendInitialEvents === true || (sendInitialEvents === undefined && isFromNow)) {
     const list = api.list(served.type, selection);
-    from = list.metadata.resourceVersion;
-    for (const object of list.items) yield show({ type: 'ADDED', object });
-    if (asksBookmarks && version !== '0') {
-      yield bookmark(served, asked, from, { 'k8s.io/initial-events-end': 'true' });
+    startVersion = list.metadata.resourceVersion;
+    for (const object of list.items) yield formatEvent({ type: 'ADDED', object });
+    if (allowsBookmarks && version !== '0') {
+      yield bookmarkEvent(served, requestedType, startVersion, { 'k8s.io/initial-events-end': 'true' });
     }
   } else if (isFromNow) {
-    from = String(api.store.version);
+    startVersion = String(api.store.version);
   }
   const seconds = Number(query.get('timeoutSeconds') ?? Number.NaN);
   const stream = new WatchStream(
     api,
     served.type,
-    { ...selection, resourceVersion: from, signal, ...(seconds > 0 ? { timeoutSeconds: seconds } : {}) },
+    { ...selection, resourceVersion: startVersion, signal, ...(seconds > 0 ? { timeoutSeconds: seconds } : {}) },
     () => 0,
     true,
   );
   try {
-    for await (const event of stream) if (event.type !== 'BOOKMARK' || asksBookmarks) yield show(event);
+    for await (const event of stream) if (event.type !== 'BOOKMARK' || allowsBookmarks) yield formatEvent(event);
   } catch (error) {
-    yield { type: 'ERROR', object: statusFor(error).body };
+    yield { type: 'ERROR', object: errorToStatusResponse(error).body };
   }
 }
 
-function bookmark(
-  { blank }: Served,
+function bookmarkEvent(
+  { emptyObject }: ServedResourceType,
   type: ResourceType,
   resourceVersion: string,
   annotations?: Record<string, string>,
 ): object {
   const metadata = { resourceVersion, ...(annotations === undefined ? {} : { annotations }) };
-  const object = { kind: type.kind, apiVersion: apiVersionOf(type), metadata, ...blank } as KubeObject | object;
+  const object = { kind: type.kind, apiVersion: apiVersionOf(type), metadata, ...emptyObject } as KubeObject | object;
   return { type: 'BOOKMARK', object };
 }
 
-function given(query: URLSearchParams, name: 'labelSelector' | 'fieldSelector'): Record<string, string> {
+function selectorOption(query: URLSearchParams, name: 'labelSelector' | 'fieldSelector'): Record<string, string> {
   const value = query.get(name);
   return value === null || value === '' ? {} : { [name]: value };
 }

@@ -4,7 +4,7 @@ import { recordAt, recordsAt } from '../json.ts';
 type Annotations = Readonly<Record<string, string>>;
 
 /** What the containers of a Pod do. All times in milliseconds; what is absent is up to the world's delays. */
-export interface Behaviour {
+export interface PodBehavior {
   pullMs?: number;
   readyAfterMs?: number;
   /** How long it runs before it exits; absent: a Job's Pod for the usual time, any other for ever. */
@@ -30,44 +30,44 @@ export interface Behaviour {
  * Reads the `sim/…` annotations of a Pod, and those that its namespace has for it: `sim/hang` for every Pod,
  * `db-sync.sim/hang` for a component, `keystone-db-sync.sim/hang` for that of one instance; the most particular wins.
  */
-export function annotatedBehaviour(pod: KubeObject, ofNamespace: Annotations = {}): Behaviour {
-  const { labels = {}, annotations: own = {} } = pod.metadata;
+export function behaviorFromAnnotations(pod: KubeObject, namespaceAnnotations: Annotations = {}): PodBehavior {
+  const { labels = {}, annotations: podAnnotations = {} } = pod.metadata;
   const component = labels['app.kubernetes.io/component'] ?? '';
   const instance = labels['app.kubernetes.io/instance'] ?? '';
   const annotations: Record<string, string> = {};
   for (const prefix of ['sim/', `${component}.sim/`, `${instance}-${component}.sim/`]) {
-    for (const [name, value] of Object.entries(ofNamespace)) {
+    for (const [name, value] of Object.entries(namespaceAnnotations)) {
       if (name.startsWith(prefix)) annotations[`sim/${name.slice(prefix.length)}`] = value;
     }
   }
-  Object.assign(annotations, own);
-  const is = (name: string): boolean => annotations[name] !== undefined && annotations[name] !== 'false';
-  const time = (name: string): number | undefined => durationMs(annotations[name]);
-  const readyAfterMs = time('sim/ready-delay');
-  const runMs = time('sim/run-time');
+  Object.assign(annotations, podAnnotations);
+  const isEnabled = (name: string): boolean => annotations[name] !== undefined && annotations[name] !== 'false';
+  const getDurationMs = (name: string): number | undefined => parseDurationMs(annotations[name]);
+  const readyAfterMs = getDurationMs('sim/ready-delay');
+  const runMs = getDurationMs('sim/run-time');
   const code = annotations['sim/exit-code'];
   const log = annotations['sim/log'];
   return {
     ...(readyAfterMs === undefined ? {} : { readyAfterMs }),
     ...(runMs === undefined ? {} : { runMs }),
-    ...(code !== undefined ? { exitCode: Number(code) } : is('sim/fail') ? { exitCode: 1 } : {}),
+    ...(code !== undefined ? { exitCode: Number(code) } : isEnabled('sim/fail') ? { exitCode: 1 } : {}),
     ...(log === undefined ? {} : { log }),
-    ...(is('sim/crash') ? { crash: true } : {}),
-    ...(is('sim/oom') ? OUT_OF_MEMORY : {}),
-    ...(is('sim/never-ready') ? { neverReady: true } : {}),
-    ...(is('sim/hang') ? { hang: true } : {}),
-    ...(is('sim/image-missing') ? { imageMissing: true } : {}),
+    ...(isEnabled('sim/crash') ? { crash: true } : {}),
+    ...(isEnabled('sim/oom') ? OOM_KILL_BEHAVIOR : {}),
+    ...(isEnabled('sim/never-ready') ? { neverReady: true } : {}),
+    ...(isEnabled('sim/hang') ? { hang: true } : {}),
+    ...(isEnabled('sim/image-missing') ? { imageMissing: true } : {}),
   };
 }
 
 /** As the kernel ends what wants more memory than it may have. */
-export const OUT_OF_MEMORY: Behaviour = { crash: true, exitCode: 137, outOfMemory: true };
+export const OOM_KILL_BEHAVIOR: PodBehavior = { crash: true, exitCode: 137, outOfMemory: true };
 
 /** As a node does with what it has no memory for. */
-export const EVICTION: Behaviour = { evicted: true, exitCode: 137 };
+export const EVICTION_BEHAVIOR: PodBehavior = { evicted: true, exitCode: 137 };
 
 /** A Go duration such as `1m30s`, `200ms`; undefined when it is none. */
-function durationMs(text: string | undefined): number | undefined {
+function parseDurationMs(text: string | undefined): number | undefined {
   if (text === undefined || !/^(\d+(\.\d+)?(ms|s|m|h))+$/.test(text)) return undefined;
   let total = 0;
   for (const [, amount, unit = ''] of text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h)/g)) {
@@ -76,12 +76,12 @@ function durationMs(text: string | undefined): number | undefined {
   return total;
 }
 
-export function hasProbe(pod: KubeObject): boolean {
+export function hasReadinessOrStartupProbe(pod: KubeObject): boolean {
   return recordsAt(pod, 'spec', 'containers').some(
     ({ readinessProbe, startupProbe }) => readinessProbe !== undefined || startupProbe !== undefined,
   );
 }
 
-export function mustEnd(pod: KubeObject): boolean {
+export function runsToCompletion(pod: KubeObject): boolean {
   return recordAt(pod, 'spec')['restartPolicy'] !== 'Always';
 }

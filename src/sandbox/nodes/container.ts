@@ -1,10 +1,10 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { timestamp } from '../api/deletion.ts';
+import { formatTimestamp } from '../api/deletion.ts';
 import type { JsonObject } from '../json.ts';
-import type { Behaviour } from './behaviour.ts';
+import type { PodBehavior } from './behaviour.ts';
 
 /** How a container ended. */
-interface Exit {
+interface ContainerExit {
   readonly exitCode: number;
   readonly reason: string;
   readonly message?: string;
@@ -13,33 +13,33 @@ interface Exit {
 }
 
 /** One container on the node. `due` is when the next thing happens to it, if anything does by itself. */
-export interface Run {
+export interface SimulatedContainer {
   readonly spec: JsonObject;
   readonly name: string;
   state: 'created' | 'pulling' | 'noImage' | 'badConfig' | 'running' | 'backOff' | 'ended';
-  due: number | undefined;
+  nextTransitionAt: number | undefined;
   reason: string;
   message: string;
-  behaviour: Behaviour;
+  behavior: PodBehavior;
   startedAt: number;
-  endsAt: number | undefined;
+  exitsAt: number | undefined;
   readyAt: number | undefined;
   ready: boolean;
   restarts: number;
-  exit: Exit | undefined;
+  exit: ContainerExit | undefined;
 }
 
-export function newRun(spec: JsonObject): Run {
+export function newSimulatedContainer(spec: JsonObject): SimulatedContainer {
   return {
     spec,
     name: String(spec['name']),
     state: 'created',
-    due: 0,
+    nextTransitionAt: 0,
     reason: 'ContainerCreating',
     message: '',
-    behaviour: {},
+    behavior: {},
     startedAt: 0,
-    endsAt: undefined,
+    exitsAt: undefined,
     readyAt: undefined,
     ready: false,
     restarts: 0,
@@ -48,82 +48,85 @@ export function newRun(spec: JsonObject): Run {
 }
 
 /** No registry has it. */
-export function isMissing(image: unknown): boolean {
+export function isImageMissing(image: unknown): boolean {
   return String(image).endsWith(':missing');
 }
 
-export function end(run: Run, now: number, exitCode: number): void {
-  const { terminationMessage, log, outOfMemory } = run.behaviour;
-  const fromLog = exitCode !== 0 && run.spec['terminationMessagePolicy'] === 'FallbackToLogsOnError' ? log : undefined;
-  const message = terminationMessage ?? (fromLog === undefined ? undefined : endOf(fromLog));
+export function exitContainer(container: SimulatedContainer, now: number, exitCode: number): void {
+  const { terminationMessage, log, outOfMemory } = container.behavior;
+  const fromLog =
+    exitCode !== 0 && container.spec['terminationMessagePolicy'] === 'FallbackToLogsOnError' ? log : undefined;
+  const message = terminationMessage ?? (fromLog === undefined ? undefined : logTail(fromLog));
   const reason = exitCode === 0 ? 'Completed' : outOfMemory === true ? 'OOMKilled' : 'Error';
-  run.exit = {
+  container.exit = {
     exitCode,
     reason,
-    startedAt: run.startedAt,
+    startedAt: container.startedAt,
     finishedAt: now,
     ...(message === undefined ? {} : { message }),
   };
-  run.state = 'ended';
-  run.ready = false;
-  run.due = undefined;
+  container.state = 'ended';
+  container.ready = false;
+  container.nextTransitionAt = undefined;
 }
 
-export function isDue(run: Run, now: number): boolean {
-  return run.due !== undefined && run.due <= now;
+export function isContainerTransitionDue(container: SimulatedContainer, now: number): boolean {
+  return container.nextTransitionAt !== undefined && container.nextTransitionAt <= now;
 }
 
 /** When the next thing happens to it by itself. */
-export function nextOf(run: Run): number[] {
-  if (run.state === 'created') return [];
-  if (run.state !== 'running') return run.due === undefined ? [] : [run.due];
-  const ready = run.ready || run.readyAt === undefined ? [] : [run.readyAt];
-  return run.endsAt === undefined ? ready : [...ready, run.endsAt];
+export function upcomingTransitionTimes(container: SimulatedContainer): number[] {
+  if (container.state === 'created') return [];
+  if (container.state !== 'running')
+    return container.nextTransitionAt === undefined ? [] : [container.nextTransitionAt];
+  const ready = container.ready || container.readyAt === undefined ? [] : [container.readyAt];
+  return container.exitsAt === undefined ? ready : [...ready, container.exitsAt];
 }
 
 /** By SIGTERM; one that did not run ends as unknown. */
-export function stopContainer(run: Run, now: number): void {
-  if (run.state === 'ended') return;
-  if (run.state !== 'running') run.startedAt = now;
-  end(run, now, run.state === 'running' ? 143 : 137);
+export function stopContainer(container: SimulatedContainer, now: number): void {
+  if (container.state === 'ended') return;
+  if (container.state !== 'running') container.startedAt = now;
+  exitContainer(container, now, container.state === 'running' ? 143 : 137);
 }
 
 /** The entry of `containerStatuses`. */
-export function statusOf(run: Run, pod: KubeObject): JsonObject {
-  const hasRun = run.state === 'running' || run.exit !== undefined;
-  const containerID = `containerd://${pod.metadata.uid ?? ''}-${run.name}-${run.restarts}`;
-  const previous = run.state === 'ended' ? undefined : run.exit;
+export function buildContainerStatus(container: SimulatedContainer, pod: KubeObject): JsonObject {
+  const hasRun = container.state === 'running' || container.exit !== undefined;
+  const containerID = `containerd://${pod.metadata.uid ?? ''}-${container.name}-${container.restarts}`;
+  const previous = container.state === 'ended' ? undefined : container.exit;
   return {
-    name: run.name,
-    image: run.spec['image'],
-    imageID: hasRun ? String(run.spec['image']) : '',
-    ready: run.ready,
-    started: run.state === 'running',
-    restartCount: run.restarts,
-    state: stateOf(run, containerID),
-    lastState: previous === undefined ? {} : { terminated: terminated(previous, containerID) },
+    name: container.name,
+    image: container.spec['image'],
+    imageID: hasRun ? String(container.spec['image']) : '',
+    ready: container.ready,
+    started: container.state === 'running',
+    restartCount: container.restarts,
+    state: buildContainerState(container, containerID),
+    lastState: previous === undefined ? {} : { terminated: terminatedState(previous, containerID) },
     ...(hasRun ? { containerID } : {}),
   };
 }
 
-function stateOf(run: Run, containerID: string): JsonObject {
-  if (run.state === 'running') return { running: { startedAt: timestamp(run.startedAt) } };
-  if (run.state === 'ended' && run.exit !== undefined) return { terminated: terminated(run.exit, containerID) };
-  return { waiting: { reason: run.reason, ...(run.message === '' ? {} : { message: run.message }) } };
+function buildContainerState(container: SimulatedContainer, containerID: string): JsonObject {
+  if (container.state === 'running') return { running: { startedAt: formatTimestamp(container.startedAt) } };
+  if (container.state === 'ended' && container.exit !== undefined)
+    return { terminated: terminatedState(container.exit, containerID) };
+  return { waiting: { reason: container.reason, ...(container.message === '' ? {} : { message: container.message }) } };
 }
 
-function terminated(exit: Exit, containerID: string): JsonObject {
+function terminatedState(exit: ContainerExit, containerID: string): JsonObject {
   return {
     exitCode: exit.exitCode,
     reason: exit.reason,
     ...(exit.message === undefined ? {} : { message: exit.message }),
-    startedAt: timestamp(exit.startedAt),
-    finishedAt: timestamp(exit.finishedAt),
+    startedAt: formatTimestamp(exit.startedAt),
+    finishedAt: formatTimestamp(exit.finishedAt),
     containerID,
   };
 }
 
 /** The last 80 lines, and of them the last 2048 bytes. */
-function endOf(log: string): string {
+function logTail(log: string): string {
   return Buffer.from(log.split('\n').slice(-80).join('\n')).subarray(-2048).toString();
 }

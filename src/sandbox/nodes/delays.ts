@@ -1,7 +1,7 @@
 import type { Random } from '../../kube/ports.ts';
 
 /** How long things take in a world, in milliseconds, each between two bounds. */
-export type Delays = Readonly<Record<DelayName, readonly [number, number]>>;
+export type SimulationDelays = Readonly<Record<DelayName, readonly [number, number]>>;
 
 type DelayName =
   /** from an event to the controller acting on it */
@@ -27,10 +27,10 @@ type DelayName =
   /** a second of those that a Pod stays on a node that is lost */
   | 'second';
 
-export type Delay = (name: DelayName) => number;
+export type DelaySampler = (name: DelayName) => number;
 
 /** Everything within a few milliseconds: for interleavings. */
-export const INSTANT: Delays = {
+export const INSTANT_DELAYS: SimulationDelays = {
   controller: [0, 2],
   schedule: [0, 1],
   bind: [0, 2],
@@ -47,7 +47,7 @@ export const INSTANT: Delays = {
 };
 
 /** Slow enough to watch. */
-export const REAL_LOOKING: Delays = {
+export const REALISTIC_DELAYS: SimulationDelays = {
   controller: [5, 20],
   schedule: [10, 50],
   bind: [100, 400],
@@ -64,10 +64,14 @@ export const REAL_LOOKING: Delays = {
   second: [100, 100],
 };
 
-export function delayFrom(delays: Delays, random: Random, speed: () => number = () => 1): Delay {
+export function createDelaySampler(
+  delays: SimulationDelays,
+  random: Random,
+  speed: () => number = () => 1,
+): DelaySampler {
   return (name) => {
-    const [least, most] = delays[name];
-    const usual = least === most ? least : Math.round(least + random.fraction() * (most - least));
-    return usual / speed();
+    const [min, max] = delays[name];
+    const baseMs = min === max ? min : Math.round(min + random.fraction() * (max - min));
+    return baseMs / speed();
   };
 }

@@ -1,35 +1,48 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { Controller, type Keys, own, refFrom } from '../controllers/controller.ts';
-import { warn } from '../controllers/events.ts';
-import { isFinished, isTerminating } from '../controllers/pods.ts';
-import { isSame, recordAt, recordsAt } from '../json.ts';
-import { keyOf } from '../store/store.ts';
-import { annotatedBehaviour, type Behaviour, hasProbe, mustEnd } from './behaviour.ts';
-import { end, isDue, isMissing, newRun, nextOf, type Run, stopContainer } from './container.ts';
-import type { Delay } from './delays.ts';
-import { HOST_IP, podStatus } from './pod-status.ts';
-import { isReadByPrograms, programOf } from './programs.ts';
-import { configProblem, mountProblem } from './references.ts';
+import { SimulatedController, type RequeueHandle, enqueueObject, objectRefFromKey } from '../controllers/controller.ts';
+import { recordWarningEvent } from '../controllers/events.ts';
+import { isPodFinished, isTerminating } from '../controllers/pods.ts';
+import { isJsonEqual, recordAt, recordsAt } from '../json.ts';
+import { objectStoreKey } from '../store/store.ts';
+import {
+  behaviorFromAnnotations,
+  type PodBehavior,
+  hasReadinessOrStartupProbe,
+  runsToCompletion,
+} from './behaviour.ts';
+import {
+  exitContainer,
+  isContainerTransitionDue,
+  isImageMissing,
+  newSimulatedContainer,
+  upcomingTransitionTimes,
+  type SimulatedContainer,
+  stopContainer,
+} from './container.ts';
+import type { DelaySampler } from './delays.ts';
+import { NODE_HOST_IP, buildPodStatus } from './pod-status.ts';
+import { isMemberCountSecret, emulateComponentBehavior } from './programs.ts';
+import { findContainerConfigError, findVolumeMountError } from './references.ts';
 
 /** A Pod on the node. */
-interface PodRun {
+interface SimulatedPod {
   readonly uid: string;
-  readonly init: readonly Run[];
-  readonly main: readonly Run[];
+  readonly init: readonly SimulatedContainer[];
+  readonly main: readonly SimulatedContainer[];
   readonly ip: string;
   stopAt: number | undefined;
 }
 
 /** The containers of all nodes at one moment. Contains no faults and no rules from `behave`. */
 export interface KubeletSnapshot {
-  readonly pods: ReadonlyMap<string, PodRun>;
-  readonly addresses: number;
+  readonly pods: ReadonlyMap<string, SimulatedPod>;
+  readonly allocatedIpCount: number;
 }
 
-type Rule = (pod: KubeObject) => Behaviour | undefined;
+type BehaviorOverride = (pod: KubeObject) => PodBehavior | undefined;
 /** What a Pod does by itself, and by the annotations of its namespace. */
-type Usual = (pod: KubeObject, ofNamespace?: Readonly<Record<string, string>>) => Behaviour;
+type BehaviorResolver = (pod: KubeObject, namespaceAnnotations?: Readonly<Record<string, string>>) => PodBehavior;
 
 /**
  * The kubelet of every node: mounts, pulls, starts, probes, restarts and stops the containers of Pods that are bound
@@ -37,262 +50,292 @@ type Usual = (pod: KubeObject, ofNamespace?: Readonly<Record<string, string>>) =
  */
 export class Kubelet {
   readonly #api: SandboxApi;
-  readonly #delay: Delay;
-  readonly #usual: Usual;
-  readonly #pods = new Map<string, PodRun>();
-  readonly #waiting = new Set<string>();
-  readonly #rules: Rule[] = [];
+  readonly #delay: DelaySampler;
+  readonly #defaultBehavior: BehaviorResolver;
+  readonly #pods = new Map<string, SimulatedPod>();
+  readonly #blockedPods = new Set<string>();
+  readonly #overrides: BehaviorOverride[] = [];
   /** Nodes that are out of reach: nothing is done there, and nothing told. */
-  readonly #lost = new Set<string>();
-  readonly #controller: Controller;
-  #addresses = 0;
+  readonly #unreachableNodes = new Set<string>();
+  readonly #controller: SimulatedController;
+  #allocatedIpCount = 0;
 
-  constructor(api: SandboxApi, delay: Delay, behaviour: Usual = annotatedBehaviour) {
+  constructor(api: SandboxApi, delay: DelaySampler, behavior: BehaviorResolver = behaviorFromAnnotations) {
     this.#api = api;
-    this.#usual = behaviour;
+    this.#defaultBehavior = behavior;
     this.#delay = delay;
-    const retry = ({ object }: { object: KubeObject }): string[] =>
-      [...this.#waiting].filter((key) => key.startsWith(`${object.metadata.namespace}/`));
+    const blockedPodsInNamespace = ({ object }: { object: KubeObject }): string[] =>
+      [...this.#blockedPods].filter((key) => key.startsWith(`${object.metadata.namespace}/`));
     const delayMs = (): number => delay('retry');
-    this.#controller = new Controller({ api, delayMs, reconcile: (key, keys) => this.#reconcile(key, keys) })
-      .on(Builtin.Pod, (event) => (isNews(event) ? own(event) : []))
+    this.#controller = new SimulatedController({ api, delayMs, reconcile: (key, queue) => this.#reconcile(key, queue) })
+      .on(Builtin.Pod, (event) => (isBindingOrDeletion(event) ? enqueueObject(event) : []))
       .on(Builtin.Secret, (event) => {
-        if (isReadByPrograms(event.object)) this.#reconsider();
-        return retry(event);
+        if (isMemberCountSecret(event.object)) this.#refreshBehaviors();
+        return blockedPodsInNamespace(event);
       })
-      .on(Builtin.ConfigMap, retry)
+      .on(Builtin.ConfigMap, blockedPodsInNamespace)
       .on(Builtin.Namespace, ({ object, previous }) => {
-        if (isSame(object.metadata.annotations, previous?.metadata.annotations)) return [];
-        this.#reconsider();
+        if (isJsonEqual(object.metadata.annotations, previous?.metadata.annotations)) return [];
+        this.#refreshBehaviors();
         return [];
       });
   }
 
   /** Makes Pods that `match` behave so, running ones too, until the returned function is called. The newest rule wins. */
-  behave(match: (pod: KubeObject) => boolean, behaviour: Behaviour): () => void {
-    const rule: Rule = (pod) => (match(pod) ? behaviour : undefined);
-    this.#rules.unshift(rule);
-    this.#reconsider();
+  overridePodBehavior(match: (pod: KubeObject) => boolean, behavior: PodBehavior): () => void {
+    const override: BehaviorOverride = (pod) => (match(pod) ? behavior : undefined);
+    this.#overrides.unshift(override);
+    this.#refreshBehaviors();
     return () => {
-      this.#rules.splice(this.#rules.indexOf(rule), 1);
-      this.#reconsider();
+      this.#overrides.splice(this.#overrides.indexOf(override), 1);
+      this.#refreshBehaviors();
     };
   }
 
   /** Nobody hears of the node, nor it of anybody, until the returned function is called. */
-  lose(node: string): () => void {
-    this.#lost.add(node);
+  disconnectNode(node: string): () => void {
+    this.#unreachableNodes.add(node);
     return () => {
-      this.#lost.delete(node);
+      this.#unreachableNodes.delete(node);
       for (const key of this.#pods.keys()) this.#controller.add(key);
-      for (const pod of this.#api.store.list(Builtin.Pod)) this.#controller.add(keyOf(pod));
+      for (const pod of this.#api.store.list(Builtin.Pod)) this.#controller.add(objectStoreKey(pod));
     };
   }
 
   snapshot(): KubeletSnapshot {
-    return { pods: new Map([...this.#pods].map(([key, run]) => [key, copyRun(run)])), addresses: this.#addresses };
+    return {
+      pods: new Map([...this.#pods].map(([key, simulated]) => [key, cloneSimulatedPod(simulated)])),
+      allocatedIpCount: this.#allocatedIpCount,
+    };
   }
 
-  restore({ pods, addresses }: KubeletSnapshot): void {
+  restore({ pods, allocatedIpCount }: KubeletSnapshot): void {
     this.#pods.clear();
-    for (const [key, run] of pods) this.#pods.set(key, copyRun(run));
-    this.#addresses = addresses;
+    for (const [key, simulated] of pods) this.#pods.set(key, cloneSimulatedPod(simulated));
+    this.#allocatedIpCount = allocatedIpCount;
   }
 
   stop(): void {
     this.#controller.stop();
   }
 
-  #behaviourOf(pod: KubeObject): Behaviour {
-    const found = this.#rules.map((rule) => rule(pod)).find((behaviour) => behaviour !== undefined);
+  #resolveBehavior(pod: KubeObject): PodBehavior {
+    const matched = this.#overrides.map((override) => override(pod)).find((behavior) => behavior !== undefined);
     const namespace = this.#api.find(Builtin.Namespace, { name: pod.metadata.namespace ?? '' });
-    const asked = { ...this.#usual(pod, namespace?.metadata.annotations), ...found };
-    const secret = (name: string): KubeObject | undefined =>
+    const configured = { ...this.#defaultBehavior(pod, namespace?.metadata.annotations), ...matched };
+    const getSecret = (name: string): KubeObject | undefined =>
       this.#api.find(Builtin.Secret, { namespace: pod.metadata.namespace ?? '', name });
-    return asked.exitCode === undefined ? { ...programOf(pod, secret), ...asked } : asked;
+    return configured.exitCode === undefined
+      ? { ...emulateComponentBehavior(pod, getSecret), ...configured }
+      : configured;
   }
 
-  #reconcile(key: string, keys: Keys): void {
-    const pod = this.#api.find(Builtin.Pod, refFrom(key));
-    this.#waiting.delete(key);
+  #reconcile(key: string, queue: RequeueHandle): void {
+    const pod = this.#api.find(Builtin.Pod, objectRefFromKey(key));
+    this.#blockedPods.delete(key);
     if (pod === undefined) {
       this.#pods.delete(key);
       return;
     }
     const { nodeName } = recordAt(pod, 'spec');
-    if (nodeName === undefined || this.#lost.has(String(nodeName))) return;
+    if (nodeName === undefined || this.#unreachableNodes.has(String(nodeName))) return;
     const now = this.#api.clock.now();
-    const run = this.#runOf(key, pod);
+    const simulated = this.#getSimulatedPod(key, pod);
     if (isTerminating(pod)) {
-      this.#stop(pod, run, now, keys);
+      this.#stop(pod, simulated, now, queue);
       return;
     }
-    if (isFinished(pod)) return;
-    const problem = mountProblem(this.#api, pod);
-    if (problem !== undefined && [...run.init, ...run.main].every(({ state }) => state === 'created')) {
-      this.#waiting.add(key);
-      warn(this.#api, pod, 'FailedMount', problem, 'kubelet');
+    if (isPodFinished(pod)) return;
+    const problem = findVolumeMountError(this.#api, pod);
+    if (problem !== undefined && [...simulated.init, ...simulated.main].every(({ state }) => state === 'created')) {
+      this.#blockedPods.add(key);
+      recordWarningEvent(this.#api, pod, 'FailedMount', problem, 'kubelet');
     } else {
-      this.#advance(pod, run, now);
+      this.#advance(pod, simulated, now);
     }
-    this.#write(pod, run, now);
-    const due = [...run.init, ...run.main].flatMap((container) => nextOf(container));
-    if (problem === undefined && due.length > 0) keys.addAfter(key, Math.max(0, Math.min(...due) - now));
+    this.#writeStatus(pod, simulated, now);
+    const transitionTimes = [...simulated.init, ...simulated.main].flatMap((container) =>
+      upcomingTransitionTimes(container),
+    );
+    if (problem === undefined && transitionTimes.length > 0)
+      queue.addAfter(key, Math.max(0, Math.min(...transitionTimes) - now));
   }
 
-  #runOf(key: string, pod: KubeObject): PodRun {
+  #getSimulatedPod(key: string, pod: KubeObject): SimulatedPod {
     const { uid = '' } = pod.metadata;
-    let run = this.#pods.get(key);
-    if (run?.uid !== uid) {
-      const isOfNode = recordAt(pod, 'spec')['hostNetwork'] === true;
-      const n = isOfNode ? 0 : this.#addresses++;
-      run = {
+    let simulated = this.#pods.get(key);
+    if (simulated?.uid !== uid) {
+      const usesHostNetwork = recordAt(pod, 'spec')['hostNetwork'] === true;
+      const n = usesHostNetwork ? 0 : this.#allocatedIpCount++;
+      simulated = {
         uid,
-        init: recordsAt(pod, 'spec', 'initContainers').map(newRun),
-        main: recordsAt(pod, 'spec', 'containers').map(newRun),
-        ip: isOfNode ? HOST_IP : `10.244.${Math.floor(n / 254) % 256}.${(n % 254) + 1}`,
+        init: recordsAt(pod, 'spec', 'initContainers').map(newSimulatedContainer),
+        main: recordsAt(pod, 'spec', 'containers').map(newSimulatedContainer),
+        ip: usesHostNetwork ? NODE_HOST_IP : `10.244.${Math.floor(n / 254) % 256}.${(n % 254) + 1}`,
         stopAt: undefined,
       };
-      this.#pods.set(key, run);
+      this.#pods.set(key, simulated);
     }
-    return run;
+    return simulated;
   }
 
-  #advance(pod: KubeObject, { init, main }: PodRun, now: number): void {
+  #advance(pod: KubeObject, { init, main }: SimulatedPod, now: number): void {
     for (const container of init) {
-      this.#step(pod, container, now, true);
+      this.#advanceContainer(pod, container, now, true);
       if (container.state !== 'ended') return;
     }
-    for (const container of main) this.#step(pod, container, now, false);
+    for (const container of main) this.#advanceContainer(pod, container, now, false);
   }
 
   /** Lets everything happen to a container that is due. */
-  #step(pod: KubeObject, run: Run, now: number, isInit: boolean): void {
-    if (run.state === 'created') {
-      run.behaviour = this.#behaviourOf(pod);
-      run.state = 'pulling';
-      run.due = now + (run.behaviour.pullMs ?? this.#delay('pull'));
+  #advanceContainer(pod: KubeObject, container: SimulatedContainer, now: number, isInit: boolean): void {
+    if (container.state === 'created') {
+      container.behavior = this.#resolveBehavior(pod);
+      container.state = 'pulling';
+      container.nextTransitionAt = now + (container.behavior.pullMs ?? this.#delay('pull'));
     }
-    if (run.state === 'pulling' && isDue(run, now)) {
-      if (run.behaviour.imageMissing === true || isMissing(run.spec['image'])) this.#pullFails(pod, run, now);
-      else this.#start(pod, run, now, isInit);
-    } else if (run.state === 'noImage' && isDue(run, now)) {
-      run.reason = 'ImagePullBackOff';
-      run.message = `Back-off pulling image "${String(run.spec['image'])}"`;
-      run.due = undefined;
-    } else if (run.state === 'badConfig' || (run.state === 'backOff' && isDue(run, now))) {
-      this.#start(pod, run, now, isInit);
+    if (container.state === 'pulling' && isContainerTransitionDue(container, now)) {
+      if (container.behavior.imageMissing === true || isImageMissing(container.spec['image']))
+        this.#failImagePull(pod, container, now);
+      else this.#start(pod, container, now, isInit);
+    } else if (container.state === 'noImage' && isContainerTransitionDue(container, now)) {
+      container.reason = 'ImagePullBackOff';
+      container.message = `Back-off pulling image "${String(container.spec['image'])}"`;
+      container.nextTransitionAt = undefined;
+    } else if (
+      container.state === 'badConfig' ||
+      (container.state === 'backOff' && isContainerTransitionDue(container, now))
+    ) {
+      this.#start(pod, container, now, isInit);
     }
-    if (run.state !== 'running') return;
-    if (run.readyAt !== undefined && run.readyAt <= now) run.ready = true;
-    if (run.endsAt === undefined || run.endsAt > now) return;
-    const { crash, exitCode } = run.behaviour;
-    end(run, now, isInit ? 0 : (exitCode ?? (crash === true ? 1 : 0)));
-    if (!isInit && shouldRestart(pod, run)) this.#backOff(pod, run, now);
+    if (container.state !== 'running') return;
+    if (container.readyAt !== undefined && container.readyAt <= now) container.ready = true;
+    if (container.exitsAt === undefined || container.exitsAt > now) return;
+    const { crash, exitCode } = container.behavior;
+    exitContainer(container, now, isInit ? 0 : (exitCode ?? (crash === true ? 1 : 0)));
+    if (!isInit && shouldRestart(pod, container)) this.#backOff(pod, container, now);
   }
 
-  #pullFails(pod: KubeObject, run: Run, now: number): void {
-    const image = String(run.spec['image']);
-    run.state = 'noImage';
-    run.reason = 'ErrImagePull';
-    run.message = `failed to pull and unpack image "${image}": failed to resolve reference "${image}": ${image}: not found`;
-    run.due = now + this.#delay('pullRetry');
-    warn(this.#api, pod, 'Failed', `Failed to pull image "${image}": not found`, 'kubelet');
+  #failImagePull(pod: KubeObject, container: SimulatedContainer, now: number): void {
+    const image = String(container.spec['image']);
+    container.state = 'noImage';
+    container.reason = 'ErrImagePull';
+    container.message = `failed to pull and unpack image "${image}": failed to resolve reference "${image}": ${image}: not found`;
+    container.nextTransitionAt = now + this.#delay('pullRetry');
+    recordWarningEvent(this.#api, pod, 'Failed', `Failed to pull image "${image}": not found`, 'kubelet');
   }
 
-  #start(pod: KubeObject, run: Run, now: number, isInit: boolean): void {
-    const problem = configProblem(this.#api, pod, run.spec);
+  #start(pod: KubeObject, container: SimulatedContainer, now: number, isInit: boolean): void {
+    const problem = findContainerConfigError(this.#api, pod, container.spec);
     if (problem !== undefined) {
-      run.state = 'badConfig';
-      run.reason = 'CreateContainerConfigError';
-      run.message = problem;
-      run.due = undefined;
-      this.#waiting.add(keyOf(pod));
+      container.state = 'badConfig';
+      container.reason = 'CreateContainerConfigError';
+      container.message = problem;
+      container.nextTransitionAt = undefined;
+      this.#blockedPods.add(objectStoreKey(pod));
       return;
     }
-    if (run.state === 'backOff') run.restarts++;
-    run.state = 'running';
-    run.due = undefined;
-    run.startedAt = now;
-    run.ready = false;
-    run.behaviour = this.#behaviourOf(pod);
-    this.#plan(pod, run, isInit, now);
+    if (container.state === 'backOff') container.restarts++;
+    container.state = 'running';
+    container.nextTransitionAt = undefined;
+    container.startedAt = now;
+    container.ready = false;
+    container.behavior = this.#resolveBehavior(pod);
+    this.#scheduleTransitions(pod, container, isInit, now);
   }
 
   /** When a running container becomes ready and when it ends, by its behaviour. */
-  #plan(pod: KubeObject, run: Run, isInit: boolean, now: number): void {
-    const { readyAfterMs, runMs, neverReady, hang, crash, evicted } = run.behaviour;
+  #scheduleTransitions(pod: KubeObject, container: SimulatedContainer, isInit: boolean, now: number): void {
+    const { readyAfterMs, runMs, neverReady, hang, crash, evicted } = container.behavior;
     if (isInit) {
-      run.endsAt = run.startedAt + this.#delay('init');
+      container.exitsAt = container.startedAt + this.#delay('init');
       return;
     }
-    run.readyAt = neverReady === true ? undefined : now + (readyAfterMs ?? (hasProbe(pod) ? this.#delay('ready') : 0));
+    container.readyAt =
+      neverReady === true
+        ? undefined
+        : now + (readyAfterMs ?? (hasReadinessOrStartupProbe(pod) ? this.#delay('ready') : 0));
     if (neverReady === true) {
-      run.ready = false;
-      if (hasProbe(pod))
-        warn(this.#api, pod, 'Unhealthy', 'Readiness probe failed: simulated failure (sandbox fault)', 'kubelet');
+      container.ready = false;
+      if (hasReadinessOrStartupProbe(pod))
+        recordWarningEvent(
+          this.#api,
+          pod,
+          'Unhealthy',
+          'Readiness probe failed: simulated failure (sandbox fault)',
+          'kubelet',
+        );
     }
-    if (hang === true) run.endsAt = undefined;
-    else if (crash === true || evicted === true) run.endsAt = now + (runMs ?? this.#delay('crash'));
-    else if (runMs !== undefined) run.endsAt = now + runMs;
-    else run.endsAt = mustEnd(pod) ? now + this.#delay('run') : undefined;
-    if (crash === true && run.readyAt !== undefined && run.endsAt !== undefined && run.readyAt >= run.endsAt) {
-      run.readyAt = undefined;
+    if (hang === true) container.exitsAt = undefined;
+    else if (crash === true || evicted === true) container.exitsAt = now + (runMs ?? this.#delay('crash'));
+    else if (runMs !== undefined) container.exitsAt = now + runMs;
+    else container.exitsAt = runsToCompletion(pod) ? now + this.#delay('run') : undefined;
+    if (
+      crash === true &&
+      container.readyAt !== undefined &&
+      container.exitsAt !== undefined &&
+      container.readyAt >= container.exitsAt
+    ) {
+      container.readyAt = undefined;
     }
   }
 
-  #backOff(pod: KubeObject, run: Run, now: number): void {
+  #backOff(pod: KubeObject, container: SimulatedContainer, now: number): void {
     // The first restart comes at once; then 10 s, 20 s, … up to 5 minutes, as the delays scale it.
-    const wait = run.restarts === 0 ? 0 : Math.min(2 ** (run.restarts - 1), 30) * this.#delay('backOff');
-    run.state = 'backOff';
-    run.reason = 'CrashLoopBackOff';
-    run.message = `back-off restarting failed container=${run.name} pod=${pod.metadata.name}_${pod.metadata.namespace ?? ''}(${pod.metadata.uid ?? ''})`;
-    run.due = now + wait;
+    const backOffMs =
+      container.restarts === 0 ? 0 : Math.min(2 ** (container.restarts - 1), 30) * this.#delay('backOff');
+    container.state = 'backOff';
+    container.reason = 'CrashLoopBackOff';
+    container.message = `back-off restarting failed container=${container.name} pod=${pod.metadata.name}_${pod.metadata.namespace ?? ''}(${pod.metadata.uid ?? ''})`;
+    container.nextTransitionAt = now + backOffMs;
   }
 
-  #stop(pod: KubeObject, run: PodRun, now: number, keys: Keys): void {
+  #stop(pod: KubeObject, simulated: SimulatedPod, now: number, queue: RequeueHandle): void {
     const { uid = '' } = pod.metadata;
-    if (run.stopAt === undefined) {
-      const grace = (pod.metadata.deletionGracePeriodSeconds ?? 30) * 1000;
-      run.stopAt = isFinished(pod) ? now : now + Math.min(grace, this.#delay('stop'));
+    if (simulated.stopAt === undefined) {
+      const graceMs = (pod.metadata.deletionGracePeriodSeconds ?? 30) * 1000;
+      simulated.stopAt = isPodFinished(pod) ? now : now + Math.min(graceMs, this.#delay('stop'));
     }
-    if (now < run.stopAt) {
-      keys.addAfter(keyOf(pod), run.stopAt - now);
+    if (now < simulated.stopAt) {
+      queue.addAfter(objectStoreKey(pod), simulated.stopAt - now);
       return;
     }
-    if (!isFinished(pod)) {
-      for (const container of [...run.init, ...run.main]) stopContainer(container, now);
-      this.#write(pod, run, now);
+    if (!isPodFinished(pod)) {
+      for (const container of [...simulated.init, ...simulated.main]) stopContainer(container, now);
+      this.#writeStatus(pod, simulated, now);
     }
-    this.#pods.delete(keyOf(pod));
+    this.#pods.delete(objectStoreKey(pod));
     if ((pod.metadata.deletionGracePeriodSeconds ?? 0) > 0) {
       this.#api.delete(Builtin.Pod, pod.metadata, { preconditions: { uid }, graceSeconds: 0 });
     }
   }
 
-  #write(pod: KubeObject, run: PodRun, now: number): void {
-    const isEvicted = run.main.some(({ behaviour, state }) => behaviour.evicted === true && state === 'ended');
-    if (isEvicted) for (const container of run.main) stopContainer(container, now);
-    const status = { ...podStatus(pod, run.init, run.main, now, run.ip), ...(isEvicted ? EVICTED : {}) };
+  #writeStatus(pod: KubeObject, simulated: SimulatedPod, now: number): void {
+    const isEvicted = simulated.main.some(({ behavior, state }) => behavior.evicted === true && state === 'ended');
+    if (isEvicted) for (const container of simulated.main) stopContainer(container, now);
+    const status = {
+      ...buildPodStatus(pod, simulated.init, simulated.main, now, simulated.ip),
+      ...(isEvicted ? EVICTED_STATUS : {}),
+    };
     this.#api.update(Builtin.Pod, pod.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
   }
 
   /** Running containers follow a change of the rules at once; those that keep their behaviour notice nothing. */
-  #reconsider(): void {
+  #refreshBehaviors(): void {
     const now = this.#api.clock.now();
     for (const [key, { main }] of this.#pods) {
-      const pod = this.#api.find(Builtin.Pod, refFrom(key));
+      const pod = this.#api.find(Builtin.Pod, objectRefFromKey(key));
       if (pod === undefined) continue;
-      const behaviour = this.#behaviourOf(pod);
+      const behavior = this.#resolveBehavior(pod);
       for (const container of main) {
-        if (isEqual(container.behaviour, behaviour)) continue;
+        if (isSameBehavior(container.behavior, behavior)) continue;
         if (container.state === 'running') {
-          container.behaviour = behaviour;
-          this.#plan(pod, container, false, now);
+          container.behavior = behavior;
+          this.#scheduleTransitions(pod, container, false, now);
         } else if (container.state === 'noImage') {
-          container.behaviour = behaviour;
+          container.behavior = behavior;
           container.state = 'pulling';
-          container.due = now + this.#delay('pull');
+          container.nextTransitionAt = now + this.#delay('pull');
         }
       }
       this.#controller.add(key);
@@ -300,30 +343,30 @@ export class Kubelet {
   }
 }
 
-const EVICTED = {
+const EVICTED_STATUS = {
   phase: 'Failed',
   reason: 'Evicted',
   message: 'The node was low on resource: memory. Threshold quantity: 100Mi, available: 52Mi. ',
 };
 
 /** A Pod that has just come to the node, or is to go. Its status is our own work. */
-function isNews({ object, previous }: { object: KubeObject; previous?: KubeObject }): boolean {
-  const isBound = recordAt(object, 'spec')['nodeName'] !== recordAt(previous, 'spec')['nodeName'];
-  return isBound || object.metadata.deletionTimestamp !== previous?.metadata.deletionTimestamp;
+function isBindingOrDeletion({ object, previous }: { object: KubeObject; previous?: KubeObject }): boolean {
+  const hasNodeChanged = recordAt(object, 'spec')['nodeName'] !== recordAt(previous, 'spec')['nodeName'];
+  return hasNodeChanged || object.metadata.deletionTimestamp !== previous?.metadata.deletionTimestamp;
 }
 
-function shouldRestart(pod: KubeObject, run: Run): boolean {
-  if (run.behaviour.evicted === true) return false;
+function shouldRestart(pod: KubeObject, container: SimulatedContainer): boolean {
+  if (container.behavior.evicted === true) return false;
   const policy = recordAt(pod, 'spec')['restartPolicy'];
-  return policy === 'Always' || (policy === 'OnFailure' && run.exit?.exitCode !== 0);
+  return policy === 'Always' || (policy === 'OnFailure' && container.exit?.exitCode !== 0);
 }
 
-function isEqual(a: Behaviour, b: Behaviour): boolean {
-  const keys = Object.keys({ ...a, ...b }) as (keyof Behaviour)[];
-  return keys.every((key) => a[key] === b[key]);
+function isSameBehavior(a: PodBehavior, b: PodBehavior): boolean {
+  const queue = Object.keys({ ...a, ...b }) as (keyof PodBehavior)[];
+  return queue.every((key) => a[key] === b[key]);
 }
 
-function copyRun(run: PodRun): PodRun {
-  const copy = (container: Run): Run => ({ ...container });
-  return { ...run, init: run.init.map(copy), main: run.main.map(copy) };
+function cloneSimulatedPod(simulated: SimulatedPod): SimulatedPod {
+  const copy = (container: SimulatedContainer): SimulatedContainer => ({ ...container });
+  return { ...simulated, init: simulated.init.map(copy), main: simulated.main.map(copy) };
 }

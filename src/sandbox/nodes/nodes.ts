@@ -1,54 +1,72 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { timestamp } from '../api/deletion.ts';
-import { Controller, own, refFrom } from '../controllers/controller.ts';
-import { isSame, type JsonObject, recordAt, recordsAt } from '../json.ts';
+import { formatTimestamp } from '../api/deletion.ts';
+import { SimulatedController, enqueueObject, objectRefFromKey } from '../controllers/controller.ts';
+import { isJsonEqual, type JsonObject, recordAt, recordsAt } from '../json.ts';
 
 /** A machine that Pods can run on. */
-export interface Node {
+export interface SimulatedNode {
   readonly name: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly taints?: readonly { readonly key: string; readonly value?: string; readonly effect: 'NoSchedule' }[];
 }
 
 /** Runs every Node there is, also one that somebody adds later: it becomes ready, and takes its Pods with it. */
-export function startNodes(api: SandboxApi, nodes: readonly Node[], delayMs: () => number): Controller {
-  const controller = new Controller({ api, delayMs, reconcile: (key) => reconcile(api, key) }).on(Builtin.Node, own);
+export function startNodeController(
+  api: SandboxApi,
+  nodes: readonly SimulatedNode[],
+  delayMs: () => number,
+): SimulatedController {
+  const controller = new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key) }).on(
+    Builtin.Node,
+    enqueueObject,
+  );
   for (const { name, labels, taints } of nodes) {
-    const own = { 'kubernetes.io/hostname': name, 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': 'amd64' };
-    const made = api.create(Builtin.Node, {
+    const defaultLabels = {
+      'kubernetes.io/hostname': name,
+      'kubernetes.io/os': 'linux',
+      'kubernetes.io/arch': 'amd64',
+    };
+    const created = api.create(Builtin.Node, {
       apiVersion: 'v1',
       kind: 'Node',
-      metadata: { name, labels: { ...own, ...labels } },
+      metadata: { name, labels: { ...defaultLabels, ...labels } },
       spec: taints === undefined ? {} : { taints },
     });
     // The world begins with nodes that are up.
-    setReady(api, made);
+    markNodeReady(api, created);
   }
   return controller;
 }
 
 /** Whether a node is such as the scheduler looks at. */
-export function isSameNode(a: KubeObject | undefined, b: KubeObject | undefined): boolean {
-  const has = (node: KubeObject | undefined): unknown => recordAt(node, 'status')['allocatable'];
-  return isSame(a?.metadata.labels, b?.metadata.labels) && isSame(a?.['spec'], b?.['spec']) && isSame(has(a), has(b));
+export function hasSameSchedulingProperties(a: KubeObject | undefined, b: KubeObject | undefined): boolean {
+  const allocatableOf = (node: KubeObject | undefined): unknown => recordAt(node, 'status')['allocatable'];
+  return (
+    isJsonEqual(a?.metadata.labels, b?.metadata.labels) &&
+    isJsonEqual(a?.['spec'], b?.['spec']) &&
+    isJsonEqual(allocatableOf(a), allocatableOf(b))
+  );
 }
 
 /** Whether somebody keeps new Pods off the node that do not put up with it. */
-export function isCordoned(node: KubeObject, tolerations: readonly JsonObject[]): boolean {
-  return recordAt(node, 'spec')['unschedulable'] === true && !tolerations.some((each) => tolerates(each, CORDON));
+export function isBlockedByCordon(node: KubeObject, tolerations: readonly JsonObject[]): boolean {
+  return (
+    recordAt(node, 'spec')['unschedulable'] === true &&
+    !tolerations.some((toleration) => toleratesTaint(toleration, UNSCHEDULABLE_TAINT))
+  );
 }
 
 /** Whether a Pod of this spec asks for the node: by its labels, or by name. */
-export function isWanted(podSpec: JsonObject, node: KubeObject): boolean {
+export function matchesNodeSelection(podSpec: JsonObject, node: KubeObject): boolean {
   const selector = Object.entries(recordAt(podSpec, 'nodeSelector'));
   if (!selector.every(([key, value]) => node.metadata.labels?.[key] === value)) return false;
-  const named = nodesNamedBy(podSpec);
-  return named === undefined || named.includes(node.metadata.name);
+  const nodeNames = requiredNodeNames(podSpec);
+  return nodeNames === undefined || nodeNames.includes(node.metadata.name);
 }
 
 /** The nodes that a Pod may run on by their names; undefined where it does not name any. */
-export function nodesNamedBy(podSpec: JsonObject): readonly unknown[] | undefined {
+export function requiredNodeNames(podSpec: JsonObject): readonly unknown[] | undefined {
   const required = recordAt(podSpec, 'affinity', 'nodeAffinity')['requiredDuringSchedulingIgnoredDuringExecution'];
   if (required === undefined) return undefined;
   return recordsAt(required, 'nodeSelectorTerms')
@@ -57,32 +75,35 @@ export function nodesNamedBy(podSpec: JsonObject): readonly unknown[] | undefine
 }
 
 /** Whether a Pod with these tolerations may be put on the node. */
-export function isTolerated(node: KubeObject, tolerations: readonly JsonObject[]): boolean {
+export function toleratesNodeTaints(node: KubeObject, tolerations: readonly JsonObject[]): boolean {
   return recordsAt(node, 'spec', 'taints')
     .filter(({ effect }) => effect === 'NoSchedule' || effect === 'NoExecute')
-    .every((taint) => tolerations.some((toleration) => tolerates(toleration, taint)));
+    .every((taint) => tolerations.some((toleration) => toleratesTaint(toleration, taint)));
 }
 
-export function tolerates({ key, operator = 'Equal', value = '', effect }: JsonObject, taint: JsonObject): boolean {
+export function toleratesTaint(
+  { key, operator = 'Equal', value = '', effect }: JsonObject,
+  taint: JsonObject,
+): boolean {
   if (effect !== undefined && effect !== '' && effect !== taint['effect']) return false;
   if (key === undefined || key === '') return operator === 'Exists';
   return key === taint['key'] && (operator === 'Exists' || value === (taint['value'] ?? ''));
 }
 
 function reconcile(api: SandboxApi, key: string): void {
-  const node = api.find(Builtin.Node, refFrom(key));
+  const node = api.find(Builtin.Node, objectRefFromKey(key));
   if (node === undefined) {
-    const { name } = refFrom(key);
+    const { name } = objectRefFromKey(key);
     for (const pod of api.store.list(Builtin.Pod)) {
       if (recordAt(pod, 'spec')['nodeName'] === name) api.delete(Builtin.Pod, pod.metadata, { graceSeconds: 0 });
     }
     return;
   }
-  if (node['status'] === undefined || recordsAt(node, 'status', 'conditions').length === 0) setReady(api, node);
+  if (node['status'] === undefined || recordsAt(node, 'status', 'conditions').length === 0) markNodeReady(api, node);
   const spec = recordAt(node, 'spec');
-  const others = recordsAt(spec, 'taints').filter((taint) => taint['key'] !== CORDON.key);
+  const others = recordsAt(spec, 'taints').filter((taint) => taint['key'] !== UNSCHEDULABLE_TAINT.key);
   const { taints: _, ...rest } = spec;
-  const taints = spec['unschedulable'] === true ? [...others, CORDON] : others;
+  const taints = spec['unschedulable'] === true ? [...others, UNSCHEDULABLE_TAINT] : others;
   if (taints.length === recordsAt(spec, 'taints').length) return;
   api.update(Builtin.Node, node.metadata, (live) => ({
     ...live,
@@ -90,11 +111,11 @@ function reconcile(api: SandboxApi, key: string): void {
   }));
 }
 
-const CORDON = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
+const UNSCHEDULABLE_TAINT = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 
 /** As a kubelet says it that has come up. */
-export function setReady(api: SandboxApi, node: KubeObject): void {
-  const now = timestamp(api.clock.now());
+export function markNodeReady(api: SandboxApi, node: KubeObject): void {
+  const now = formatTimestamp(api.clock.now());
   const condition = (type: string, status: string, reason: string, message: string): JsonObject => ({
     type,
     status,

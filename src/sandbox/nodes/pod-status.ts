@@ -1,77 +1,84 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { timestamp } from '../api/deletion.ts';
-import { withCondition } from '../controllers/pods.ts';
+import { formatTimestamp } from '../api/deletion.ts';
+import { upsertCondition } from '../controllers/pods.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
-import { type Run, statusOf } from './container.ts';
+import { type SimulatedContainer, buildContainerStatus } from './container.ts';
 
 /** Of every node. */
-export const HOST_IP = '127.0.0.1';
+export const NODE_HOST_IP = '127.0.0.1';
 
 /** The status of a Pod from what its containers do, as the kubelet writes it. */
-export function podStatus(
+export function buildPodStatus(
   pod: KubeObject,
-  init: readonly Run[],
-  main: readonly Run[],
+  init: readonly SimulatedContainer[],
+  main: readonly SimulatedContainer[],
   now: number,
   ip: string,
 ): JsonObject {
   const old = recordAt(pod, 'status');
-  const phase = phaseFrom(pod, init, main);
-  const isOver = phase === 'Succeeded' || phase === 'Failed';
-  const isInitialized = init.every((run) => run.exit?.exitCode === 0 && run.state === 'ended');
-  const unready = main.filter((run) => !run.ready).map((run) => run.name);
-  const over = { reason: phase === 'Succeeded' ? 'PodCompleted' : 'PodFailed' };
-  const why = isOver
-    ? over
+  const phase = computePhase(pod, init, main);
+  const isFinished = phase === 'Succeeded' || phase === 'Failed';
+  const isInitialized = init.every((container) => container.exit?.exitCode === 0 && container.state === 'ended');
+  const unready = main.filter((container) => !container.ready).map((container) => container.name);
+  const finishedReason = { reason: phase === 'Succeeded' ? 'PodCompleted' : 'PodFailed' };
+  const notReadyReason = isFinished
+    ? finishedReason
     : { reason: 'ContainersNotReady', message: `containers with unready status: [${unready.join(' ')}]` };
-  const hasStarted = [...init, ...main].some((run) => run.state !== 'created');
+  const hasStarted = [...init, ...main].some((container) => container.state !== 'created');
   let conditions = recordsAt(old, 'conditions');
-  const set = (type: string, holds: boolean, reason: JsonObject): void => {
-    const status = holds ? 'True' : 'False';
+  const setCondition = (type: string, isTrue: boolean, reason: JsonObject): void => {
+    const status = isTrue ? 'True' : 'False';
     const condition = {
       type,
       status,
-      ...(holds ? {} : reason),
+      ...(isTrue ? {} : reason),
       lastProbeTime: null,
-      lastTransitionTime: timestamp(now),
+      lastTransitionTime: formatTimestamp(now),
     };
-    conditions = withCondition(conditions, condition);
+    conditions = upsertCondition(conditions, condition);
   };
-  set('PodReadyToStartContainers', hasStarted && !isOver, {});
-  set('Initialized', isInitialized, {
+  setCondition('PodReadyToStartContainers', hasStarted && !isFinished, {});
+  setCondition('Initialized', isInitialized, {
     reason: 'ContainersNotInitialized',
     message: `containers with incomplete status: [${init
-      .filter((run) => run.state !== 'ended')
-      .map((run) => run.name)
+      .filter((container) => container.state !== 'ended')
+      .map((container) => container.name)
       .join(' ')}]`,
   });
-  set('Ready', unready.length === 0 && !isOver, why);
-  set('ContainersReady', unready.length === 0 && !isOver, why);
+  setCondition('Ready', unready.length === 0 && !isFinished, notReadyReason);
+  setCondition('ContainersReady', unready.length === 0 && !isFinished, notReadyReason);
   return {
     ...old,
     phase,
     conditions,
-    hostIP: HOST_IP,
-    startTime: old['startTime'] ?? timestamp(now),
+    hostIP: NODE_HOST_IP,
+    startTime: old['startTime'] ?? formatTimestamp(now),
     ...(hasStarted ? { podIP: ip, podIPs: [{ ip }] } : {}),
-    ...(init.length === 0 ? {} : { initContainerStatuses: init.map((run) => waitingFor(isInitialized, run, pod)) }),
-    containerStatuses: main.map((run) => waitingFor(isInitialized, run, pod)),
+    ...(init.length === 0
+      ? {}
+      : { initContainerStatuses: init.map((container) => containerStatusEntry(isInitialized, container, pod)) }),
+    containerStatuses: main.map((container) => containerStatusEntry(isInitialized, container, pod)),
   };
 }
 
 /** The kubelet's getPhase. */
-function phaseFrom(pod: KubeObject, init: readonly Run[], main: readonly Run[]): string {
-  const isStarting = (run: Run): boolean => run.exit === undefined && run.state !== 'running';
-  if (init.some((run) => run.state !== 'ended') || main.some(isStarting)) return 'Pending';
-  if (main.some((run) => run.state !== 'ended')) return 'Running';
+function computePhase(
+  pod: KubeObject,
+  init: readonly SimulatedContainer[],
+  main: readonly SimulatedContainer[],
+): string {
+  const isStarting = (container: SimulatedContainer): boolean =>
+    container.exit === undefined && container.state !== 'running';
+  if (init.some((container) => container.state !== 'ended') || main.some(isStarting)) return 'Pending';
+  if (main.some((container) => container.state !== 'ended')) return 'Running';
   const restartPolicy = recordAt(pod, 'spec')['restartPolicy'];
   if (restartPolicy === 'Always' && pod.metadata.deletionTimestamp === undefined) return 'Running';
-  return main.every((run) => run.exit?.exitCode === 0) ? 'Succeeded' : 'Failed';
+  return main.every((container) => container.exit?.exitCode === 0) ? 'Succeeded' : 'Failed';
 }
 
-function waitingFor(isInitialized: boolean, run: Run, pod: KubeObject): JsonObject {
-  const status = statusOf(run, pod);
-  if (isInitialized || run.state !== 'created' || run.exit !== undefined) return status;
+function containerStatusEntry(isInitialized: boolean, container: SimulatedContainer, pod: KubeObject): JsonObject {
+  const status = buildContainerStatus(container, pod);
+  if (isInitialized || container.state !== 'created' || container.exit !== undefined) return status;
   return recordsAt(pod, 'spec', 'initContainers').length === 0
     ? status
     : { ...status, state: { waiting: { reason: 'PodInitializing' } } };

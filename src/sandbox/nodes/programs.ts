@@ -1,28 +1,33 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { recordAt } from '../json.ts';
-import type { Behaviour } from './behaviour.ts';
+import type { PodBehavior } from './behaviour.ts';
 
 /** What programs say as they end well, by the component whose Pods run them: images have no programs here. */
-const sayings: Readonly<Record<string, (pod: KubeObject) => string>> = {
+const terminationMessages: Readonly<Record<string, (pod: KubeObject) => string>> = {
   'cell-setup': ({ metadata: { uid = '' } }) => uid,
   'forget-hosts': () => 'none',
 };
 
 /** The end of the name of a Secret that tells the Pods of a StatefulSet how many they are to be. */
-const members = '-members';
+const membersSecretSuffix = '-members';
 
 /** Whether programs that run go by what this Secret says. */
-export function isReadByPrograms({ metadata }: KubeObject): boolean {
-  return metadata.name.endsWith(members);
+export function isMemberCountSecret({ metadata }: KubeObject): boolean {
+  return metadata.name.endsWith(membersSecretSuffix);
 }
 
 /** What a Pod does because of the program in it; `secret`: one of its namespace. */
-export function programOf(pod: KubeObject, secret: (name: string) => KubeObject | undefined): Behaviour {
-  const [, set = '', ordinal] = /^(.*)-(\d+)$/.exec(pod.metadata.name) ?? [];
-  const count = recordAt(secret(`${set}${members}`), 'data')['count'];
+export function emulateComponentBehavior(
+  pod: KubeObject,
+  getSecret: (name: string) => KubeObject | undefined,
+): PodBehavior {
+  const [, statefulSetName = '', ordinal] = /^(.*)-(\d+)$/.exec(pod.metadata.name) ?? [];
+  const count = recordAt(getSecret(`${statefulSetName}${membersSecretSuffix}`), 'data')['count'];
   // Who is one too many leaves its cluster, and answers nobody from then on.
   if (count !== undefined && Number(ordinal) >= Number(atob(String(count)))) return { neverReady: true };
   const component = pod.metadata.labels?.['app.kubernetes.io/component'] ?? '';
-  const terminationMessage = Object.hasOwn(sayings, component) ? sayings[component]?.(pod) : undefined;
+  const terminationMessage = Object.hasOwn(terminationMessages, component)
+    ? terminationMessages[component]?.(pod)
+    : undefined;
   return terminationMessage === undefined ? {} : { terminationMessage };
 }

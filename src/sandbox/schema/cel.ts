@@ -1,14 +1,21 @@
 import { type ASTNode, parse } from '@marcbachmann/cel-js';
 import { isRecord, type JsonObject } from '../json.ts';
-import { unsupported } from '../refusal.ts';
-import { type CelType, celTypeOf, fieldOf, isOrdered, isSameType, mismatchOf } from './cel-types.ts';
-import { codePoints } from './go-text.ts';
-import type { Node } from './node.ts';
-import { parseQuantity, type QuantityError } from './quantity.ts';
-import { regExpFor } from './re2.ts';
+import { notEmulatedError } from '../refusal.ts';
+import {
+  type CelType,
+  celTypeOf,
+  celFieldType,
+  isOrderedCelType,
+  isSameCelType,
+  describeCelTypeMismatch,
+} from './cel-types.ts';
+import { countCodePoints } from './go-text.ts';
+import type { SchemaNode } from './node.ts';
+import { parseQuantity, type QuantityParseError } from './quantity.ts';
+import { compileGoRegExp } from './re2.ts';
 
 /** A rule that can be asked of a value. Throws `CelError` where the server's evaluation fails. */
-export interface Program {
+export interface CelProgram {
   /** It compares with the value before: asked on updates only. */
   readonly usesOldSelf: boolean;
   run(self: unknown, oldSelf: unknown): boolean;
@@ -23,24 +30,27 @@ export class CelError extends Error {
  * Compiles a rule of a schema's place. The types are those of the schema, as on the server; whatever is not emulated
  * exactly (functions, types, conversions) is refused here rather than when it is run.
  */
-export function compileRule(rule: string, node: Node, isRoot: boolean): Program {
-  const { type, run, usesOldSelf } = compiled(rule, node, isRoot);
-  if (type.is !== 'bool') throw unsupported(`the CEL rule ${rule}, which does not return a boolean`);
-  return { usesOldSelf, run: (now, before) => run({ self: now, oldSelf: before }) as boolean };
+export function compileCelRule(rule: string, node: SchemaNode, isRoot: boolean): CelProgram {
+  const { type, run, usesOldSelf } = compileExpression(rule, node, isRoot);
+  if (type.kind !== 'bool') throw notEmulatedError(`the CEL rule ${rule}, which does not return a boolean`);
+  return { usesOldSelf, run: (current, previous) => run({ self: current, oldSelf: previous }) as boolean };
 }
 
 /** Compiles a `messageExpression`; it answers undefined where the server takes `message` instead. */
-export function compileMessage(
+export function compileCelMessageExpression(
   expression: string,
-  node: Node,
+  node: SchemaNode,
   isRoot: boolean,
 ): (self: unknown, oldSelf: unknown) => string | undefined {
-  const { type, run } = compiled(expression, node, isRoot);
-  if (type.is !== 'string') throw unsupported(`the messageExpression ${expression}, which does not return a string`);
-  return (now, before) => {
+  const { type, run } = compileExpression(expression, node, isRoot);
+  if (type.kind !== 'string')
+    throw notEmulatedError(`the messageExpression ${expression}, which does not return a string`);
+  return (current, previous) => {
     try {
-      const said = (run({ self: now, oldSelf: before }) as string).trim();
-      return said === '' || said.includes('\n') || Buffer.byteLength(said) > longestMessage ? undefined : said;
+      const message = (run({ self: current, oldSelf: previous }) as string).trim();
+      return message === '' || message.includes('\n') || Buffer.byteLength(message) > MAX_MESSAGE_BYTES
+        ? undefined
+        : message;
     } catch (error) {
       if (error instanceof CelError) return undefined;
       throw error;
@@ -48,14 +58,18 @@ export function compileMessage(
   };
 }
 
-const longestMessage = 5 * 1024;
+const MAX_MESSAGE_BYTES = 5 * 1024;
 
-function compiled(source: string, node: Node, isRoot: boolean): Expression & Pick<Program, 'usesOldSelf'> {
+function compileExpression(
+  source: string,
+  node: SchemaNode,
+  isRoot: boolean,
+): Expression & Pick<CelProgram, 'usesOldSelf'> {
   let ast: ASTNode;
   try {
     ({ ast } = parse(source));
   } catch (cause) {
-    throw unsupported(`the CEL rule ${source}: ${cause instanceof Error ? cause.message : String(cause)}`);
+    throw notEmulatedError(`the CEL rule ${source}: ${cause instanceof Error ? cause.message : String(cause)}`);
   }
   const self = celTypeOf(node, isRoot);
   const compiler = new Compiler(source);
@@ -67,18 +81,18 @@ function compiled(source: string, node: Node, isRoot: boolean): Expression & Pic
 }
 
 type Env = Record<string, unknown>;
-type Scope = ReadonlyMap<string, CelType>;
-type Run = (env: Env) => unknown;
+type TypeScope = ReadonlyMap<string, CelType>;
+type Evaluator = (env: Env) => unknown;
 
 interface Expression {
   readonly type: CelType;
-  readonly run: Run;
+  readonly run: Evaluator;
 }
 
-const BOOL: CelType = { is: 'bool' };
-const INT: CelType = { is: 'int' };
-const STRING: CelType = { is: 'string' };
-const QUANTITY: CelType = { is: 'quantity' };
+const BOOL: CelType = { kind: 'bool' };
+const INT: CelType = { kind: 'int' };
+const STRING: CelType = { kind: 'string' };
+const QUANTITY: CelType = { kind: 'quantity' };
 
 class Compiler {
   usesOldSelf = false;
@@ -88,26 +102,26 @@ class Compiler {
     this.#rule = rule;
   }
 
-  compile(ast: ASTNode, scope: Scope): Expression {
+  compile(ast: ASTNode, scope: TypeScope): Expression {
     const node = ast as Ast;
     switch (node.op) {
       case 'value':
         return this.#literal(node.args);
       case 'id': {
-        const type = scope.get(node.args) ?? this.#refuse(`the name ${node.args}`);
+        const type = scope.get(node.args) ?? this.#throwUnsupported(`the name ${node.args}`);
         if (node.args === 'oldSelf') this.usesOldSelf = true;
-        return { type, run: (env) => typed(env[node.args], type) };
+        return { type, run: (env) => assertType(env[node.args], type) };
       }
       case '.':
         return this.#select(node.args[0], node.args[1], scope);
       case '[]':
-        return this.#at(node.args, scope);
+        return this.#index(node.args, scope);
       case 'list': {
         const items = node.args.map((item) => this.compile(item, scope));
         const [first] = items;
-        if (first === undefined || !items.every(({ type }) => isSameType(type, first.type)))
-          this.#refuse('lists with mixed types');
-        return { type: { is: 'list', items: first?.type ?? STRING }, run: (env) => items.map(({ run }) => run(env)) };
+        if (first === undefined || !items.every(({ type }) => isSameCelType(type, first.type)))
+          this.#throwUnsupported('lists with mixed types');
+        return { type: { kind: 'list', items: first?.type ?? STRING }, run: (env) => items.map(({ run }) => run(env)) };
       }
       case '!_': {
         const inner = this.#bool(node.args, scope);
@@ -117,7 +131,7 @@ class Compiler {
       case '||':
         return {
           type: BOOL,
-          run: either(
+          run: logicalOperator(
             node.op === '||',
             node.args.map((arg) => this.#bool(arg, scope)),
           ),
@@ -133,7 +147,8 @@ class Compiler {
         return this.#in(node.args, scope);
       case '+': {
         const [a, b] = node.args.map((arg) => this.compile(arg, scope));
-        if (a?.type.is !== 'string' || b?.type.is !== 'string') return this.#refuse('operator + on non-string values');
+        if (a?.type.kind !== 'string' || b?.type.kind !== 'string')
+          return this.#throwUnsupported('operator + on non-string values');
         return { type: STRING, run: (env) => `${a.run(env) as string}${b.run(env) as string}` };
       }
       case 'call':
@@ -141,180 +156,190 @@ class Compiler {
       case 'rcall':
         return this.#method(node.args[0], node.args[1], node.args[2], scope);
     }
-    return this.#refuse(`operator ${(node as { op: string }).op}`);
+    return this.#throwUnsupported(`operator ${(node as { op: string }).op}`);
   }
 
   #literal(value: unknown): Expression {
     if (typeof value === 'string') return { type: STRING, run: () => value };
     if (typeof value === 'boolean') return { type: BOOL, run: () => value };
-    if (typeof value === 'number') return { type: { is: 'double' }, run: () => value };
+    if (typeof value === 'number') return { type: { kind: 'double' }, run: () => value };
     if (typeof value === 'bigint' && Number.isSafeInteger(Number(value))) {
       const int = Number(value);
       return { type: INT, run: () => int };
     }
-    return this.#refuse('a literal');
+    return this.#throwUnsupported('a literal');
   }
 
-  #select(target: ASTNode, field: string, scope: Scope): Expression {
-    const from = this.compile(target, scope);
-    const type = fieldOf(from.type, field) ?? this.#refuse(`the field ${field}`);
+  #select(target: ASTNode, field: string, scope: TypeScope): Expression {
+    const operand = this.compile(target, scope);
+    const type = celFieldType(operand.type, field) ?? this.#throwUnsupported(`the field ${field}`);
     return {
       type,
       run: (env) => {
-        const holder = from.run(env);
-        if (!hasField(holder, field, from.type)) throw new CelError(`no such key: ${field}`);
-        return typed(holder[field], type);
+        const container = operand.run(env);
+        if (!hasField(container, field, operand.type)) throw new CelError(`no such key: ${field}`);
+        return assertType(container[field], type);
       },
     };
   }
 
-  #at([target, index]: readonly [ASTNode, ASTNode], scope: Scope): Expression {
+  #index([target, index]: readonly [ASTNode, ASTNode], scope: TypeScope): Expression {
     const { type, run } = this.compile(target, scope);
     const key = this.compile(index, scope);
-    if (type.is === 'list' && key.type.is === 'int') {
+    if (type.kind === 'list' && key.type.kind === 'int') {
       return {
         type: type.items,
         run: (env) => {
-          const [all, at] = [run(env) as unknown[], key.run(env) as number];
-          if (!(at in all)) throw new CelError(`index out of bounds: ${at}`);
-          return typed(all[at], type.items);
+          const [collection, position] = [run(env) as unknown[], key.run(env) as number];
+          if (!(position in collection)) throw new CelError(`index out of bounds: ${position}`);
+          return assertType(collection[position], type.items);
         },
       };
     }
-    if (type.is !== 'map' || key.type.is !== 'string') return this.#refuse(`${type.is}[${key.type.is}]`);
+    if (type.kind !== 'map' || key.type.kind !== 'string')
+      return this.#throwUnsupported(`${type.kind}[${key.type.kind}]`);
     const values = celTypeOf(type.values);
     return {
       type: values,
       run: (env) => {
-        const [holder, field] = [run(env), key.run(env) as string];
-        if (!hasField(holder, field, type)) throw new CelError(`no such key: ${field}`);
-        return typed(holder[field], values);
+        const [container, field] = [run(env), key.run(env) as string];
+        if (!hasField(container, field, type)) throw new CelError(`no such key: ${field}`);
+        return assertType(container[field], values);
       },
     };
   }
 
-  #compare(op: string, [left, right]: readonly [ASTNode, ASTNode], scope: Scope): Expression {
+  #compare(op: string, [left, right]: readonly [ASTNode, ASTNode], scope: TypeScope): Expression {
     const a = this.compile(left, scope);
     const b = this.compile(right, scope);
     const isEquality = op === '==' || op === '!=';
-    const isKnown = isEquality ? isOrdered(a.type) || ['string', 'bool'].includes(a.type.is) : isOrdered(a.type);
-    if (!isSameType(a.type, b.type) || !isKnown) this.#refuse(`${op} of ${a.type.is} and ${b.type.is}`);
-    const decide = COMPARISONS[op] ?? this.#refuse(`operator ${op}`);
-    return { type: BOOL, run: (env) => decide(a.run(env) as number, b.run(env) as number) };
+    const isSupported = isEquality
+      ? isOrderedCelType(a.type) || ['string', 'bool'].includes(a.type.kind)
+      : isOrderedCelType(a.type);
+    if (!isSameCelType(a.type, b.type) || !isSupported)
+      this.#throwUnsupported(`${op} of ${a.type.kind} and ${b.type.kind}`);
+    const comparison = COMPARISONS[op] ?? this.#throwUnsupported(`operator ${op}`);
+    return { type: BOOL, run: (env) => comparison(a.run(env) as number, b.run(env) as number) };
   }
 
-  #in([left, right]: readonly [ASTNode, ASTNode], scope: Scope): Expression {
+  #in([left, right]: readonly [ASTNode, ASTNode], scope: TypeScope): Expression {
     const item = this.compile(left, scope);
-    const holder = this.compile(right, scope);
-    const { type } = holder;
-    if (type.is === 'map' && item.type.is === 'string') {
+    const container = this.compile(right, scope);
+    const { type } = container;
+    if (type.kind === 'map' && item.type.kind === 'string') {
       const values = celTypeOf(type.values);
       return {
         type: BOOL,
         run: (env) => {
           const key = item.run(env) as string;
-          const all = holder.run(env) as JsonObject;
-          return Object.hasOwn(all, key) && typed(all[key], values) !== undefined;
+          const collection = container.run(env) as JsonObject;
+          return Object.hasOwn(collection, key) && assertType(collection[key], values) !== undefined;
         },
       };
     }
-    const isScalar = ['string', 'int', 'bool'].includes(item.type.is);
-    if (type.is !== 'list' || !isScalar || !isSameType(type.items, item.type)) {
-      return this.#refuse(`${item.type.is} in ${type.is}`);
+    const isScalar = ['string', 'int', 'bool'].includes(item.type.kind);
+    if (type.kind !== 'list' || !isScalar || !isSameCelType(type.items, item.type)) {
+      return this.#throwUnsupported(`${item.type.kind} in ${type.kind}`);
     }
     return {
       type: BOOL,
       run: (env) => {
-        const wanted = item.run(env);
-        return decide(true, holder.run(env) as unknown[], (one) => typed(one, type.items) === wanted);
+        const searchValue = item.run(env);
+        return evaluateShortCircuit(
+          true,
+          container.run(env) as unknown[],
+          (element) => assertType(element, type.items) === searchValue,
+        );
       },
     };
   }
 
-  #call(name: string, args: readonly ASTNode[], scope: Scope): Expression {
+  #call(name: string, args: readonly ASTNode[], scope: TypeScope): Expression {
     const [first] = args;
-    if (args.length !== 1 || first === undefined) return this.#refuse(`function ${name}`);
+    if (args.length !== 1 || first === undefined) return this.#throwUnsupported(`function ${name}`);
     if (name === 'has') {
       const { op, args: parts } = first as Ast;
-      if (op !== '.') return this.#refuse('has() without a field selection');
-      const from = this.compile(parts[0], scope);
+      if (op !== '.') return this.#throwUnsupported('has() without a field selection');
+      const operand = this.compile(parts[0], scope);
       const field = parts[1];
-      const type = fieldOf(from.type, field) ?? this.#refuse(`the field ${field}`);
+      const type = celFieldType(operand.type, field) ?? this.#throwUnsupported(`the field ${field}`);
       return {
         type: BOOL,
         run: (env) => {
-          const holder = from.run(env);
-          return hasField(holder, field, from.type) && typed(holder[field], type) !== undefined;
+          const container = operand.run(env);
+          return hasField(container, field, operand.type) && assertType(container[field], type) !== undefined;
         },
       };
     }
     const arg = this.compile(first, scope);
     if (name === 'size') return this.#size(arg);
-    if (name === 'string' && ['int', 'string', 'int or string'].includes(arg.type.is)) {
+    if (name === 'string' && ['int', 'string', 'int or string'].includes(arg.type.kind)) {
       return { type: STRING, run: (env) => String(arg.run(env)) };
     }
-    if (arg.type.is !== 'string') return this.#refuse(`${name}(${arg.type.is})`);
+    if (arg.type.kind !== 'string') return this.#throwUnsupported(`${name}(${arg.type.kind})`);
     if (name === 'isQuantity') {
       return { type: BOOL, run: (env) => typeof parseQuantity(arg.run(env) as string) === 'bigint' };
     }
-    if (name === 'quantity') return { type: QUANTITY, run: (env) => quantityIn(arg.run(env) as string) };
-    return this.#refuse(`function ${name}`);
+    if (name === 'quantity') return { type: QUANTITY, run: (env) => parseQuantityOrThrow(arg.run(env) as string) };
+    return this.#throwUnsupported(`function ${name}`);
   }
 
-  #method(name: string, target: ASTNode, args: readonly ASTNode[], scope: Scope): Expression {
+  #method(name: string, target: ASTNode, args: readonly ASTNode[], scope: TypeScope): Expression {
     const self = this.compile(target, scope);
-    if ((name === 'all' || name === 'exists') && args.length === 2) return this.#fold(name, self, args, scope);
+    if ((name === 'all' || name === 'exists') && args.length === 2) return this.#quantifier(name, self, args, scope);
     if (name === 'size' && args.length === 0) return this.#size(self);
     const [first] = args;
-    if (args.length !== 1 || first === undefined) return this.#refuse(`function ${name}`);
+    if (args.length !== 1 || first === undefined) return this.#throwUnsupported(`function ${name}`);
     const arg = this.compile(first, scope);
-    if (name === 'matches' && self.type.is === 'string') {
+    if (name === 'matches' && self.type.kind === 'string') {
       const { op, args: pattern } = first as Ast;
-      if (op !== 'value' || typeof pattern !== 'string') return this.#refuse('matches() with a non-literal pattern');
-      const regExp = regExpFor(pattern);
+      if (op !== 'value' || typeof pattern !== 'string')
+        return this.#throwUnsupported('matches() with a non-literal pattern');
+      const regExp = compileGoRegExp(pattern);
       return { type: BOOL, run: (env) => regExp.test(self.run(env) as string) };
     }
-    if (name === 'contains' && self.type.is === 'string' && arg.type.is === 'string') {
+    if (name === 'contains' && self.type.kind === 'string' && arg.type.kind === 'string') {
       return { type: BOOL, run: (env) => (self.run(env) as string).includes(arg.run(env) as string) };
     }
-    if (name === 'compareTo' && self.type.is === 'quantity' && arg.type.is === 'quantity') {
-      return { type: INT, run: (env) => order(self.run(env) as bigint, arg.run(env) as bigint) };
+    if (name === 'compareTo' && self.type.kind === 'quantity' && arg.type.kind === 'quantity') {
+      return { type: INT, run: (env) => compareBigInts(self.run(env) as bigint, arg.run(env) as bigint) };
     }
-    return this.#refuse(`function ${self.type.is}.${name}`);
+    return this.#throwUnsupported(`function ${self.type.kind}.${name}`);
   }
 
   #size({ type, run }: Expression): Expression {
-    if (type.is === 'string') return { type: INT, run: (env) => codePoints(run(env) as string) };
-    if (type.is === 'list') return { type: INT, run: (env) => (run(env) as unknown[]).length };
-    if (type.is === 'map') return { type: INT, run: (env) => Object.keys(run(env) as object).length };
-    return this.#refuse(`size(${type.is})`);
+    if (type.kind === 'string') return { type: INT, run: (env) => countCodePoints(run(env) as string) };
+    if (type.kind === 'list') return { type: INT, run: (env) => (run(env) as unknown[]).length };
+    if (type.kind === 'map') return { type: INT, run: (env) => Object.keys(run(env) as object).length };
+    return this.#throwUnsupported(`size(${type.kind})`);
   }
 
-  #fold(name: string, over: Expression, [variable, body]: readonly ASTNode[], scope: Scope): Expression {
+  #quantifier(name: string, range: Expression, [variable, body]: readonly ASTNode[], scope: TypeScope): Expression {
     const { op, args: id } = (variable ?? {}) as Ast;
-    if (op !== 'id' || body === undefined) return this.#refuse(`${name}()`);
-    if (over.type.is !== 'list' && over.type.is !== 'map') return this.#refuse(`${name}() of ${over.type.is}`);
-    const item = over.type.is === 'list' ? over.type.items : STRING;
-    const holds = this.#bool(body, new Map([...scope, [id, item]]));
+    if (op !== 'id' || body === undefined) return this.#throwUnsupported(`${name}()`);
+    if (range.type.kind !== 'list' && range.type.kind !== 'map')
+      return this.#throwUnsupported(`${name}() of ${range.type.kind}`);
+    const item = range.type.kind === 'list' ? range.type.items : STRING;
+    const predicate = this.#bool(body, new Map([...scope, [id, item]]));
     const decisive = name === 'exists';
     return {
       type: BOOL,
       run: (env) => {
-        const all = over.run(env);
-        const items: readonly unknown[] = isRecord(all) ? Object.keys(all) : (all as unknown[]);
-        return decide(decisive, items, (one) => holds({ ...env, [id]: one }));
+        const collection = range.run(env);
+        const items: readonly unknown[] = isRecord(collection) ? Object.keys(collection) : (collection as unknown[]);
+        return evaluateShortCircuit(decisive, items, (element) => predicate({ ...env, [id]: element }));
       },
     };
   }
 
-  #bool(ast: ASTNode, scope: Scope): Run {
+  #bool(ast: ASTNode, scope: TypeScope): Evaluator {
     const { type, run } = this.compile(ast, scope);
-    if (type.is !== 'bool') this.#refuse(`${type.is} used as a boolean`);
+    if (type.kind !== 'bool') this.#throwUnsupported(`${type.kind} used as a boolean`);
     return run;
   }
 
-  #refuse(what: string): never {
-    throw unsupported(`CEL ${what} in the rule ${this.#rule}`);
+  #throwUnsupported(feature: string): never {
+    throw notEmulatedError(`CEL ${feature} in the rule ${this.#rule}`);
   }
 }
 
@@ -339,44 +364,48 @@ const COMPARISONS: Readonly<Record<string, (a: number, b: number) => boolean>> =
   '>=': (a, b) => a >= b,
 };
 
-function either(decisive: boolean, runs: readonly Run[]): Run {
-  return (env) => decide(decisive, runs, (run) => run(env));
+function logicalOperator(decisive: boolean, runs: readonly Evaluator[]): Evaluator {
+  return (env) => evaluateShortCircuit(decisive, runs, (run) => run(env));
 }
 
 /** `||` (decisive true) or `&&` (false) over all: one that decides makes up for others that fail. */
-function decide<T>(decisive: boolean, all: readonly T[], ask: (one: T) => unknown): boolean {
-  let failed: unknown;
-  for (const one of all) {
+function evaluateShortCircuit<T>(
+  decisive: boolean,
+  collection: readonly T[],
+  evaluate: (element: T) => unknown,
+): boolean {
+  let firstError: unknown;
+  for (const element of collection) {
     try {
-      if (ask(one) === decisive) return decisive;
+      if (evaluate(element) === decisive) return decisive;
     } catch (error) {
       if (!(error instanceof CelError)) throw error;
-      failed ??= error;
+      firstError ??= error;
     }
   }
-  if (failed !== undefined) throw failed;
+  if (firstError !== undefined) throw firstError;
   return !decisive;
 }
 
 /** A null of an object counts as left out, one of a map does not. */
-function hasField(holder: unknown, field: string, type: CelType): holder is JsonObject {
-  if (!isRecord(holder) || !Object.hasOwn(holder, field)) return false;
-  return type.is === 'map' || holder[field] !== null;
+function hasField(container: unknown, field: string, type: CelType): container is JsonObject {
+  if (!isRecord(container) || !Object.hasOwn(container, field)) return false;
+  return type.kind === 'map' || container[field] !== null;
 }
 
 /** Values that were let pass though they break the schema have no value in CEL. */
-function typed(value: unknown, type: CelType): unknown {
-  const mismatch = mismatchOf(value, type);
+function assertType(value: unknown, type: CelType): unknown {
+  const mismatch = describeCelTypeMismatch(value, type);
   if (mismatch !== undefined) throw new CelError(`invalid data, ${mismatch}`);
   return value;
 }
 
-function quantityIn(text: string): bigint {
-  const value: bigint | QuantityError = parseQuantity(text);
+function parseQuantityOrThrow(text: string): bigint {
+  const value: bigint | QuantityParseError = parseQuantity(text);
   if (typeof value === 'bigint') return value;
-  throw new CelError(value.says);
+  throw new CelError(value.message);
 }
 
-function order(a: bigint, b: bigint): number {
+function compareBigInts(a: bigint, b: bigint): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import { ApiError } from '../../kube/errors.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
-import { admitCustom } from './custom.ts';
+import { admitCustomResource } from './custom.ts';
 
 const type: ResourceType = { group: 'example.com', version: 'v1', kind: 'Widget', plural: 'widgets', namespaced: true };
-const text = { type: 'string', maxLength: 5 };
-const UNCHECKED =
+const shortString = { type: 'string', maxLength: 5 };
+const RULES_SKIPPED_MESSAGE =
   'Invalid value: null: some validation rules were not checked because the object was invalid; correct the existing errors to complete validation';
 
-type AdmitOptions = NonNullable<Parameters<typeof admitCustom>[4]>;
+type AdmitOptions = NonNullable<Parameters<typeof admitCustomResource>[4]>;
 
-function definition(spec: object, more: object = {}): KubeObject {
-  const openAPIV3Schema = { type: 'object', properties: { spec, ...more } };
+function definition(spec: object, extraProperties: object = {}): KubeObject {
+  const openAPIV3Schema = { type: 'object', properties: { spec, ...extraProperties } };
   return {
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
@@ -25,10 +25,10 @@ function widget(spec: unknown, rest: object = {}): KubeObject {
 }
 
 function admit(schema: object, spec: unknown, options: AdmitOptions = {}, old?: KubeObject): KubeObject {
-  return admitCustom(definition(schema), type, widget(spec), old, options).object;
+  return admitCustomResource(definition(schema), type, widget(spec), old, options).object;
 }
 
-function refusal(run: () => unknown): string {
+function rejectionMessage(run: () => unknown): string {
   try {
     run();
   } catch (error) {
@@ -41,15 +41,15 @@ function refusal(run: () => unknown): string {
 describe('what is read', () => {
   const schema = {
     type: 'object',
-    properties: { a: text, b: { ...text, default: 'x' }, c: { ...text, nullable: true } },
+    properties: { a: shortString, b: { ...shortString, default: 'x' }, c: { ...shortString, nullable: true } },
   };
 
   it('drops unknown fields with a warning, and refuses them where asked to be strict', () => {
-    const given = widget({ z: 1, a: 'a', y: { z: 2 } });
-    const { object, warnings } = admitCustom(definition(schema), type, given, undefined);
+    const input = widget({ z: 1, a: 'a', y: { z: 2 } });
+    const { object, warnings } = admitCustomResource(definition(schema), type, input, undefined);
     expect(object['spec']).toEqual({ a: 'a', b: 'x' });
     expect(warnings).toEqual(['unknown field "spec.y"', 'unknown field "spec.z"']);
-    expect(refusal(() => admit(schema, { z: 1 }, { fieldValidation: 'Strict' }))).toBe(
+    expect(rejectionMessage(() => admit(schema, { z: 1 }, { fieldValidation: 'Strict' }))).toBe(
       'Widget in version "v1" cannot be handled as a Widget: strict decoding error: unknown field "spec.z"',
     );
   });
@@ -60,7 +60,7 @@ describe('what is read', () => {
 
   it('takes a field `__proto__` for any other', () => {
     const spec: unknown = JSON.parse('{"__proto__":{"a":1}}');
-    expect(refusal(() => admit(schema, spec, { fieldValidation: 'Strict' }))).toContain(
+    expect(rejectionMessage(() => admit(schema, spec, { fieldValidation: 'Strict' }))).toContain(
       'unknown field "spec.__proto__"',
     );
   });
@@ -71,52 +71,60 @@ describe('what is refused', () => {
     {
       schema: { type: 'integer', maximum: 3 },
       spec: 9,
-      says: 'spec: Invalid value: 9: spec in body should be less than or equal to 3',
+      expected: 'spec: Invalid value: 9: spec in body should be less than or equal to 3',
     },
-    { schema: text, spec: '漢字漢字漢字', says: 'spec: Too long: may not be more than 5 bytes' },
+    { schema: shortString, spec: '漢字漢字漢字', expected: 'spec: Too long: may not be more than 5 bytes' },
     {
       schema: { type: 'string', enum: ['a', 'b'] },
       spec: 'c',
-      says: 'spec: Unsupported value: "c": supported values: "a", "b"',
+      expected: 'spec: Unsupported value: "c": supported values: "a", "b"',
     },
     {
       schema: { type: 'string', format: 'date-time' },
       spec: 'soon',
-      says: 'spec: Invalid value: "soon": spec in body must be of type date-time: "soon"',
+      expected: 'spec: Invalid value: "soon": spec in body must be of type date-time: "soon"',
     },
     {
       schema: { type: 'number', maximum: 1 },
       spec: 123456789.25,
-      says: 'spec: Invalid value: 1.2345678925e+08: spec in body should be less than or equal to 1',
+      expected: 'spec: Invalid value: 1.2345678925e+08: spec in body should be less than or equal to 1',
     },
     {
-      schema: { type: 'array', items: text, 'x-kubernetes-list-type': 'set' },
+      schema: { type: 'array', items: shortString, 'x-kubernetes-list-type': 'set' },
       spec: ['a', 'a', 'a'],
-      says: 'spec[1]: Duplicate value: "a"',
+      expected: 'spec[1]: Duplicate value: "a"',
     },
-    { schema: { type: 'object', required: ['a'], properties: { a: text } }, spec: {}, says: 'spec.a: Required value' },
-  ])('$says', ({ schema, spec, says }) => {
-    expect(refusal(() => admit(schema, spec))).toBe(`Widget.example.com "w" is invalid: ${says}`);
+    {
+      schema: { type: 'object', required: ['a'], properties: { a: shortString } },
+      spec: {},
+      expected: 'spec.a: Required value',
+    },
+  ])('$expected', ({ schema, spec, expected }) => {
+    expect(rejectionMessage(() => admit(schema, spec))).toBe(`Widget.example.com "w" is invalid: ${expected}`);
   });
 
   it('asks no rule of what breaks the schema', () => {
-    const never = [{ rule: 'has(self.b)' }];
-    const schema = { type: 'object', properties: { a: text, b: text }, 'x-kubernetes-validations': never };
-    expect(refusal(() => admit(schema, { a: 1 }))).toBe(
-      `Widget.example.com "w" is invalid: [spec.a: Invalid value: "integer": spec.a in body must be of type string: "integer", <nil>: ${UNCHECKED}]`,
+    const failingRules = [{ rule: 'has(self.b)' }];
+    const schema = {
+      type: 'object',
+      properties: { a: shortString, b: shortString },
+      'x-kubernetes-validations': failingRules,
+    };
+    expect(rejectionMessage(() => admit(schema, { a: 1 }))).toBe(
+      `Widget.example.com "w" is invalid: [spec.a: Invalid value: "integer": spec.a in body must be of type string: "integer", <nil>: ${RULES_SKIPPED_MESSAGE}]`,
     );
   });
 });
 
 describe('rules', () => {
   const quantity = {
-    ...text,
+    ...shortString,
     'x-kubernetes-validations': [{ rule: "quantity(self).compareTo(quantity('1Ki')) >= 0", message: 'too small' }],
   };
 
   it('tells of a rule that is broken and of one that has no answer', () => {
-    expect(refusal(() => admit(quantity, '1k'))).toContain('spec: Invalid value: "1k": too small');
-    expect(refusal(() => admit(quantity, '1e'))).toContain(
+    expect(rejectionMessage(() => admit(quantity, '1k'))).toContain('spec: Invalid value: "1k": too small');
+    expect(rejectionMessage(() => admit(quantity, '1e'))).toContain(
       `spec: Invalid value: "string": unable to parse quantity's suffix evaluating rule: too small`,
     );
   });
@@ -124,39 +132,50 @@ describe('rules', () => {
   it('finds what stands in a list and in a map by its place', () => {
     const schema = {
       type: 'object',
-      properties: { list: { type: 'array', items: text }, map: { type: 'object', additionalProperties: text } },
+      properties: {
+        list: { type: 'array', items: shortString },
+        map: { type: 'object', additionalProperties: shortString },
+      },
       'x-kubernetes-validations': [{ rule: "self.list[1] == self.map['b']", message: 'differs' }],
     };
     admit(schema, { list: ['a', 'x'], map: { b: 'x' } });
-    expect(refusal(() => admit(schema, { list: ['x', 'a'], map: { b: 'x' } }))).toContain('differs');
-    expect(refusal(() => admit(schema, { list: ['x'], map: { b: 'x' } }))).toContain('index out of bounds: 1');
-    expect(refusal(() => admit(schema, { list: ['a', 'x'], map: {} }))).toContain('no such key: b');
+    expect(rejectionMessage(() => admit(schema, { list: ['x', 'a'], map: { b: 'x' } }))).toContain('differs');
+    expect(rejectionMessage(() => admit(schema, { list: ['x'], map: { b: 'x' } }))).toContain('index out of bounds: 1');
+    expect(rejectionMessage(() => admit(schema, { list: ['a', 'x'], map: {} }))).toContain('no such key: b');
   });
 
   it.each([
-    { messageExpression: "' ' + self + ' is bad '", says: 'a\tb is bad' },
-    { messageExpression: "''", says: 'bad' },
-    { messageExpression: "self + '\\n'  + self", says: 'bad' },
+    { messageExpression: "' ' + self + ' is bad '", expected: 'a\tb is bad' },
+    { messageExpression: "''", expected: 'bad' },
+    { messageExpression: "self + '\\n'  + self", expected: 'bad' },
   ])(
     'says what $messageExpression has for a value, and the message where it has none',
-    ({ messageExpression, says }) => {
-      const schema = { ...text, 'x-kubernetes-validations': [{ rule: 'false', message: 'bad', messageExpression }] };
-      expect(refusal(() => admit(schema, 'a\tb'))).toMatch(new RegExp(`: Invalid value: "a\\\\tb": ${says}$`));
+    ({ messageExpression, expected }) => {
+      const schema = {
+        ...shortString,
+        'x-kubernetes-validations': [{ rule: 'false', message: 'bad', messageExpression }],
+      };
+      expect(rejectionMessage(() => admit(schema, 'a\tb'))).toMatch(
+        new RegExp(`: Invalid value: "a\\\\tb": ${expected}$`),
+      );
     },
   );
 
   it('reads a whole number or a text as what it is, where both may stand', () => {
     const rule = "quantity(string(self)).compareTo(quantity('1k')) >= 0";
-    const either = { 'x-kubernetes-int-or-string': true, 'x-kubernetes-validations': [{ rule, message: 'too small' }] };
-    expect([1000, '1k'].map((value) => admit(either, value)['spec'])).toEqual([1000, '1k']);
-    expect(refusal(() => admit(either, 999))).toContain('spec: Invalid value: 999: too small');
-    expect(refusal(() => admit(either, 0.5))).toContain('must be of type integer,string: "number"');
+    const intOrString = {
+      'x-kubernetes-int-or-string': true,
+      'x-kubernetes-validations': [{ rule, message: 'too small' }],
+    };
+    expect([1000, '1k'].map((value) => admit(intOrString, value)['spec'])).toEqual([1000, '1k']);
+    expect(rejectionMessage(() => admit(intOrString, 999))).toContain('spec: Invalid value: 999: too small');
+    expect(rejectionMessage(() => admit(intOrString, 0.5))).toContain('must be of type integer,string: "number"');
   });
 
   it('asks a rule with oldSelf only where there is an old value', () => {
-    const fixed = { ...text, 'x-kubernetes-validations': [{ rule: 'self == oldSelf' }] };
-    const old = admit(fixed, 'a');
-    expect(refusal(() => admit(fixed, 'b', {}, old))).toContain('failed rule: self == oldSelf');
+    const immutable = { ...shortString, 'x-kubernetes-validations': [{ rule: 'self == oldSelf' }] };
+    const old = admit(immutable, 'a');
+    expect(rejectionMessage(() => admit(immutable, 'b', {}, old))).toContain('failed rule: self == oldSelf');
   });
 
   it.each([
@@ -166,7 +185,7 @@ describe('rules', () => {
     "self.matches('(?=a)')",
     "self.matches('[[:alpha:]]')",
   ])('refuses the definition for %s', (rule) => {
-    const schema = { ...text, 'x-kubernetes-validations': [{ rule }] };
+    const schema = { ...shortString, 'x-kubernetes-validations': [{ rule }] };
     expect(() => admit(schema, 'a')).toThrow(expect.objectContaining({ code: 501 }));
   });
 });
@@ -175,7 +194,7 @@ describe('a value that was let in before', () => {
   const strict = {
     type: 'object',
     properties: {
-      a: { ...text, 'x-kubernetes-validations': [{ rule: "self != 'b'" }] },
+      a: { ...shortString, 'x-kubernetes-validations': [{ rule: "self != 'b'" }] },
       n: { type: 'integer', maximum: 3 },
     },
   };
@@ -183,30 +202,32 @@ describe('a value that was let in before', () => {
   it('may stay as it is, with a warning for a rule, and may not become another mistake', () => {
     const old = widget({ a: 'b', n: 9 });
     const next = widget({ a: 'b', n: 9 }, { metadata: { ...old.metadata, labels: { x: 'y' } } });
-    expect(admitCustom(definition(strict), type, next, old).warnings).toEqual([
+    expect(admitCustomResource(definition(strict), type, next, old).warnings).toEqual([
       `spec.a: Invalid value: "b": failed rule: self != 'b'`,
     ]);
-    expect(refusal(() => admit(strict, { a: 'b', n: 8 }, {}, old))).toContain('spec.n: Invalid value: 8');
+    expect(rejectionMessage(() => admit(strict, { a: 'b', n: 8 }, {}, old))).toContain('spec.n: Invalid value: 8');
   });
 });
 
 describe('the status', () => {
   const status = { type: 'object', default: { n: 1 }, properties: { n: { type: 'integer' } } };
-  const crd = definition(text, { status });
+  const crd = definition(shortString, { status });
 
   it('is not taken from a new object, and comes with its default', () => {
-    const made = admitCustom(crd, type, widget('a', { status: { n: 7 } }), undefined).object;
-    expect(made['status']).toEqual({ n: 1 });
+    const created = admitCustomResource(crd, type, widget('a', { status: { n: 7 } }), undefined).object;
+    expect(created['status']).toEqual({ n: 1 });
   });
 
   it('is all that a write of it changes, and is named from there in messages', () => {
-    const old = admitCustom(crd, type, widget('a'), undefined).object;
+    const old = admitCustomResource(crd, type, widget('a'), undefined).object;
     const options: AdmitOptions = { subresource: 'status' };
-    expect(admitCustom(crd, type, widget('b', { status: { n: 2 } }), old, options).object).toMatchObject({
+    expect(admitCustomResource(crd, type, widget('b', { status: { n: 2 } }), old, options).object).toMatchObject({
       spec: 'a',
       status: { n: 2 },
     });
-    expect(refusal(() => admitCustom(crd, type, widget('a', { status: { n: 'x' } }), old, options))).toBe(
+    expect(
+      rejectionMessage(() => admitCustomResource(crd, type, widget('a', { status: { n: 'x' } }), old, options)),
+    ).toBe(
       'Widget.example.com "w" is invalid: status.n: Invalid value: "string": n in body must be of type integer: "string"',
     );
   });

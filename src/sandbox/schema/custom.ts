@@ -1,20 +1,25 @@
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
-import { Unreadable } from '../refusal.ts';
-import { NONE } from './correlation.ts';
-import { decoded } from './decoding.ts';
-import { type ObjectSchema, schemaFor } from './definition.ts';
-import { type FieldError, invalidValue, refusalOf } from './field-error.ts';
-import { byCodePoint } from './go-text.ts';
-import { checkLists } from './lists.ts';
-import { checkMetadata, checkNewMetadata, finalizerWarnings, unreadableMetadata } from './metadata.ts';
-import { checkRules } from './rules.ts';
-import { scaleFaults } from './scaling.ts';
-import { checkStructure } from './structure.ts';
+import { DecodeError } from '../refusal.ts';
+import { NO_OLD_VALUE } from './correlation.ts';
+import { pruneAndApplyDefaults } from './decoding.ts';
+import { type CompiledCrdSchema, getCompiledCrdSchema } from './definition.ts';
+import { type FieldError, invalidValueError, fieldErrorsToApiError } from './field-error.ts';
+import { compareByCodePoint } from './go-text.ts';
+import { validateListUniqueness } from './lists.ts';
+import {
+  validateMetadataOnUpdate,
+  validateMetadataOnCreate,
+  finalizerWarnings,
+  findMetadataDecodeError,
+} from './metadata.ts';
+import { evaluateCelRules } from './rules.ts';
+import { validateScaleReplicas } from './scaling.ts';
+import { validateStructuralSchema } from './structure.ts';
 
 /** What becomes of a field without a schema: refused, or dropped with or without a warning. `Warn` is the server's. */
 export type FieldValidation = 'Strict' | 'Warn' | 'Ignore';
 
-export interface Admitted {
+export interface AdmissionResult {
   /** What is stored; parts that are as they were are those of `old`. */
   readonly object: KubeObject;
   /** The texts of the answer's Warning headers. */
@@ -22,43 +27,48 @@ export interface Admitted {
 }
 
 /** Reads and checks it: what becomes of a custom resource that is written. */
-export function admitCustom(
+export function admitCustomResource(
   definition: KubeObject,
   type: ResourceType,
   object: KubeObject,
   old: KubeObject | undefined,
   { subresource, fieldValidation }: { subresource?: 'status'; fieldValidation?: FieldValidation } = {},
-): Admitted {
-  const read = readCustom(definition, type, object, old, fieldValidation);
-  const checked = checkCustom(definition, type, read.object, old, subresource);
-  return { object: checked.object, warnings: [...read.warnings, ...checked.warnings] };
+): AdmissionResult {
+  const decodedValue = decodeCustomResource(definition, type, object, old, fieldValidation);
+  const validated = validateCustomResource(definition, type, decodedValue.object, old, subresource);
+  return { object: validated.object, warnings: [...decodedValue.warnings, ...validated.warnings] };
 }
 
 /**
  * A custom resource as the API server reads it with the schema of its CustomResourceDefinition: what is unknown is
  * dropped, defaults are filled in. `Unreadable` where that cannot be. `old` was read before.
  */
-export function readCustom(
+export function decodeCustomResource(
   definition: KubeObject,
   type: ResourceType,
   object: KubeObject,
   old: KubeObject | undefined,
   fieldValidation: FieldValidation = 'Warn',
   keepsNulls = false,
-): Admitted {
-  const schema = schemaFor(definition, type.version);
-  const unreadable = unreadableMetadata(object.metadata);
-  if (unreadable !== undefined) throw new Unreadable(type, unreadable);
-  const unknown: string[] = [];
-  const read = decoded(object, old, schema.root, unknown, keepsNulls) as KubeObject;
-  const strange = unknownMetadata(object);
-  const told = [...strange, ...unknown.sort(byCodePoint)].map((path) => `unknown field "${path}"`);
-  if (fieldValidation === 'Strict' && told.length > 0) {
-    throw new Unreadable(type, `strict decoding error: ${told.join(', ')}`);
+): AdmissionResult {
+  const schema = getCompiledCrdSchema(definition, type.version);
+  const decodeError = findMetadataDecodeError(object.metadata);
+  if (decodeError !== undefined) throw new DecodeError(type, decodeError);
+  const unknownFields: string[] = [];
+  const decodedValue = pruneAndApplyDefaults(object, old, schema.root, unknownFields, keepsNulls) as KubeObject;
+  const unknownMetadataFields = unknownMetadata(object);
+  const messages = [...unknownMetadataFields, ...unknownFields.sort(compareByCodePoint)].map(
+    (path) => `unknown field "${path}"`,
+  );
+  if (fieldValidation === 'Strict' && messages.length > 0) {
+    throw new DecodeError(type, `strict decoding error: ${messages.join(', ')}`);
   }
   return {
-    object: strange.length === 0 ? read : { ...read, metadata: knownMetadata(read.metadata) },
-    warnings: fieldValidation === 'Warn' ? told : [],
+    object:
+      unknownMetadataFields.length === 0
+        ? decodedValue
+        : { ...decodedValue, metadata: knownMetadata(decodedValue.metadata) },
+    warnings: fieldValidation === 'Warn' ? messages : [],
   };
 }
 
@@ -66,28 +76,28 @@ export function readCustom(
  * Keeps what this write may not change of a custom resource that was read, and refuses (`Invalid`) what breaks the
  * schema. `old` was checked before; it is absent for a new object.
  */
-export function checkCustom(
+export function validateCustomResource(
   definition: KubeObject,
   type: ResourceType,
-  read: KubeObject,
+  decodedValue: KubeObject,
   old: KubeObject | undefined,
   subresource?: 'status',
-): Admitted {
-  const schema = schemaFor(definition, type.version);
-  const next = prepared(read, old, schema, subresource);
+): AdmissionResult {
+  const schema = getCompiledCrdSchema(definition, type.version);
+  const next = keepWritableFields(decodedValue, old, schema, subresource);
   if (next === old) return { object: next, warnings: [] };
-  const { errors, ratcheted } = faultsOf(next, old, schema, subresource);
-  if (errors.length > 0) throw refusalOf(type, next.metadata.name, errors);
-  const ofFinalizers =
+  const { errors, ratcheted } = collectValidationErrors(next, old, schema, subresource);
+  if (errors.length > 0) throw fieldErrorsToApiError(type, next.metadata.name, errors);
+  const finalizerMessages =
     subresource === undefined ? finalizerWarnings(next.metadata.finalizers, old?.metadata.finalizers) : [];
   return {
     // The status that a new object loses comes back with its defaults when it is read.
-    object: old === undefined ? (decoded(next, undefined, schema.root, []) as KubeObject) : next,
-    warnings: [...ofFinalizers, ...ratcheted.map(({ field, message }) => `${field}: ${message}`)],
+    object: old === undefined ? (pruneAndApplyDefaults(next, undefined, schema.root, []) as KubeObject) : next,
+    warnings: [...finalizerMessages, ...ratcheted.map(({ field, message }) => `${field}: ${message}`)],
   };
 }
 
-const METADATA = new Set([
+const METADATA_FIELDS = new Set([
   'name',
   'generateName',
   'namespace',
@@ -107,19 +117,21 @@ const METADATA = new Set([
 
 function unknownMetadata({ metadata }: KubeObject): string[] {
   return Object.keys(metadata)
-    .filter((key) => !METADATA.has(key))
+    .filter((key) => !METADATA_FIELDS.has(key))
     .map((key) => `metadata.${key}`);
 }
 
 function knownMetadata(metadata: KubeObject['metadata']): KubeObject['metadata'] {
-  return Object.fromEntries(Object.entries(metadata).filter(([key]) => METADATA.has(key))) as KubeObject['metadata'];
+  return Object.fromEntries(
+    Object.entries(metadata).filter(([key]) => METADATA_FIELDS.has(key)),
+  ) as KubeObject['metadata'];
 }
 
 /** Without what this write has no say in. */
-function prepared(
+function keepWritableFields(
   object: KubeObject,
   old: KubeObject | undefined,
-  { hasStatus }: ObjectSchema,
+  { hasStatus }: CompiledCrdSchema,
   subresource: 'status' | undefined,
 ): KubeObject {
   if (subresource === 'status' && old !== undefined) return withStatus(old, object['status']);
@@ -132,43 +144,49 @@ function withStatus(object: KubeObject, status: unknown): KubeObject {
   return status === undefined ? rest : { ...rest, status };
 }
 
-function faultsOf(
+function collectValidationErrors(
   next: KubeObject,
   old: KubeObject | undefined,
-  { root, rules, scale }: ObjectSchema,
+  { root, rules, scale }: CompiledCrdSchema,
   subresource: 'status' | undefined,
 ): { errors: FieldError[]; ratcheted: readonly FieldError[] } {
-  const before = old ?? NONE;
+  const before = old ?? NO_OLD_VALUE;
   const errors: FieldError[] = [];
   if (subresource === 'status') {
     const node = root.properties.get('status');
     // A status that was not there is held against nothing.
-    const was = old !== undefined && Object.hasOwn(old, 'status') ? old['status'] : NONE;
+    const oldStatus = old !== undefined && Object.hasOwn(old, 'status') ? old['status'] : NO_OLD_VALUE;
     if (node !== undefined && next['status'] !== undefined) {
-      errors.push(...checkStructure(next['status'], was, node, 'status'));
+      errors.push(...validateStructuralSchema(next['status'], oldStatus, node, 'status'));
     }
   } else {
-    errors.push(...(old === undefined ? checkNewMetadata(next.metadata) : checkMetadata(next.metadata, old.metadata)));
-    errors.push(...checkStructure(next, before, root, ''));
+    errors.push(
+      ...(old === undefined
+        ? validateMetadataOnCreate(next.metadata)
+        : validateMetadataOnUpdate(next.metadata, old.metadata)),
+    );
+    errors.push(...validateStructuralSchema(next, before, root, ''));
   }
-  if (scale !== undefined) errors.push(...scaleFaults(next, subresource === 'status' ? scale.status : scale.spec));
-  const lists = checkLists(next, root, '');
-  if (lists.length > 0 && (old === undefined || checkLists(old, root, '').length === 0)) errors.push(...lists);
+  if (scale !== undefined)
+    errors.push(...validateScaleReplicas(next, subresource === 'status' ? scale.status : scale.spec));
+  const listErrors = validateListUniqueness(next, root, '');
+  if (listErrors.length > 0 && (old === undefined || validateListUniqueness(old, root, '').length === 0))
+    errors.push(...listErrors);
   if (rules === undefined) return { errors, ratcheted: [] };
-  if (errors.some(({ reason }) => BLOCKING.has(reason))) {
-    return { errors: [...errors, invalidValue('<nil>', null, UNCHECKED)], ratcheted: [] };
+  if (errors.some(({ reason }) => BLOCKING_REASONS.has(reason))) {
+    return { errors: [...errors, invalidValueError('<nil>', null, RULES_SKIPPED_MESSAGE)], ratcheted: [] };
   }
-  const asked = checkRules(next, before, rules);
-  return { errors: [...errors, ...asked.errors], ratcheted: asked.warnings };
+  const ruleResult = evaluateCelRules(next, before, rules);
+  return { errors: [...errors, ...ruleResult.errors], ratcheted: ruleResult.warnings };
 }
 
 /** After one of these the rules are not asked: they could not rely on the schema. */
-const BLOCKING = new Set<string>([
+const BLOCKING_REASONS = new Set<string>([
   'FieldValueNotSupported',
   'FieldValueRequired',
   'FieldValueTooLong',
   'FieldValueTooMany',
   'FieldValueTypeInvalid',
 ]);
-const UNCHECKED =
+const RULES_SKIPPED_MESSAGE =
   'some validation rules were not checked because the object was invalid; correct the existing errors to complete validation';

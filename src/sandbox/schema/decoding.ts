@@ -1,99 +1,115 @@
 import { isRecord, type JsonObject } from '../json.ts';
-import type { Node } from './node.ts';
+import type { SchemaNode } from './node.ts';
 
 /**
  * What the server makes of an object that it reads: fields without a schema and nulls that may not be are taken out,
  * then defaults are filled in. Shares with both arguments: a part that is the same object in `old`, which was decoded
  * before, is taken as it is. `keepsNulls`: only defaults take their place.
  */
-export function decoded(value: unknown, old: unknown, node: Node, unknown: string[], keepsNulls = false): unknown {
-  const pruned = prune(value, old, node, '', keepsNulls ? { unknown, keepsNulls } : { unknown });
-  return fill(pruned, old, node);
+export function pruneAndApplyDefaults(
+  value: unknown,
+  old: unknown,
+  node: SchemaNode,
+  unknownFields: string[],
+  keepsNulls = false,
+): unknown {
+  const pruned = prune(value, old, node, '', keepsNulls ? { unknownFields, keepsNulls } : { unknownFields });
+  return applyDefaults(pruned, old, node);
 }
 
-interface Reading {
-  readonly unknown: string[];
+interface PruneContext {
+  readonly unknownFields: string[];
   readonly keepsNulls?: true;
 }
 
 /** The fields that every object has, whatever its schema says. */
-const META = new Set(['apiVersion', 'kind', 'metadata']);
+const ROOT_FIELDS = new Set(['apiVersion', 'kind', 'metadata']);
 
-function prune(value: unknown, old: unknown, node: Node, path: string, reading: Reading): unknown {
+function prune(value: unknown, old: unknown, node: SchemaNode, path: string, context: PruneContext): unknown {
   if (typeof value !== 'object' || value === null || value === old) return value;
   if (Array.isArray(value)) {
-    if (node.preserves) return value;
+    if (node.preservesUnknownFields) return value;
     const before: readonly unknown[] = Array.isArray(old) ? old : [];
-    return mapped(value, (item, i) => prune(item, before[i], node.items ?? NOTHING, `${path}[${i}]`, reading));
+    return mapPreservingIdentity(value, (item, i) =>
+      prune(item, before[i], node.items ?? EMPTY_NODE, `${path}[${i}]`, context),
+    );
   }
   const before = isRecord(old) ? old : {};
-  const draft = new Draft(value as JsonObject);
+  const draft = new CopyOnWriteRecord(value as JsonObject);
   for (const key of Object.keys(value)) {
-    if (path === '' && META.has(key)) continue;
+    if (path === '' && ROOT_FIELDS.has(key)) continue;
     const item = (value as JsonObject)[key];
-    const at = path === '' ? key : `${path}.${key}`;
-    const inner = innerOf(node, key);
+    const fieldPath = path === '' ? key : `${path}.${key}`;
+    const inner = childSchemaNode(node, key);
     if (inner === undefined) {
-      if (node.preserves) continue;
-      reading.unknown.push(at);
+      if (node.preservesUnknownFields) continue;
+      context.unknownFields.push(fieldPath);
       draft.delete(key);
       continue;
     }
-    const kept = prune(item, own(before, key), inner, at, reading);
-    if (isUnwantedNull(kept, inner) && inner.default === undefined && reading.keepsNulls !== true) draft.delete(key);
+    const kept = prune(item, getOwnProperty(before, key), inner, fieldPath, context);
+    if (isDisallowedNull(kept, inner) && inner.default === undefined && context.keepsNulls !== true) draft.delete(key);
     else if (kept !== item) draft.set(key, kept);
   }
   return draft.result;
 }
 
-function fill(value: unknown, old: unknown, node: Node): unknown {
+function applyDefaults(value: unknown, old: unknown, node: SchemaNode): unknown {
   if (typeof value !== 'object' || value === null || value === old) return value;
   if (Array.isArray(value)) {
     const inner = node.items;
     if (inner === undefined) return value;
     const before: readonly unknown[] = Array.isArray(old) ? old : [];
-    return mapped(value, (item, i) => fill(orDefault(item, inner), before[i], inner));
+    return mapPreservingIdentity(value, (item, i) => applyDefaults(orDefault(item, inner), before[i], inner));
   }
   const before = isRecord(old) ? old : {};
-  const draft = new Draft(value as JsonObject);
+  const draft = new CopyOnWriteRecord(value as JsonObject);
   for (const [key, inner] of node.properties) {
     if (inner.default === undefined) continue;
-    if (!Object.hasOwn(value, key) || isUnwantedNull((value as JsonObject)[key], inner)) draft.set(key, inner.default);
+    if (!Object.hasOwn(value, key) || isDisallowedNull((value as JsonObject)[key], inner))
+      draft.set(key, inner.default);
   }
   for (const key of Object.keys(draft.result)) {
-    const inner = innerOf(node, key);
+    const inner = childSchemaNode(node, key);
     if (inner === undefined) continue;
     const item = draft.result[key];
-    const filled = fill(node.properties.has(key) ? item : orDefault(item, inner), own(before, key), inner);
+    const filled = applyDefaults(
+      node.properties.has(key) ? item : orDefault(item, inner),
+      getOwnProperty(before, key),
+      inner,
+    );
     if (filled !== item) draft.set(key, filled);
   }
   return draft.result;
 }
 
-function isUnwantedNull(value: unknown, node: Node): boolean {
+function isDisallowedNull(value: unknown, node: SchemaNode): boolean {
   return value === null && !node.nullable;
 }
 
-function orDefault(value: unknown, node: Node): unknown {
-  return isUnwantedNull(value, node) ? (node.default ?? null) : value;
+function orDefault(value: unknown, node: SchemaNode): unknown {
+  return isDisallowedNull(value, node) ? (node.default ?? null) : value;
 }
 
 /** The schema of a member; undefined for a field without one. */
-export function innerOf(node: Node, key: string): Node | undefined {
+export function childSchemaNode(node: SchemaNode, key: string): SchemaNode | undefined {
   return node.properties.get(key) ?? node.values;
 }
 
-function mapped(list: readonly unknown[], change: (item: unknown, index: number) => unknown): readonly unknown[] {
+function mapPreservingIdentity(
+  list: readonly unknown[],
+  change: (item: unknown, index: number) => unknown,
+): readonly unknown[] {
   const changed = list.map(change);
   return changed.every((item, i) => item === list[i]) ? list : changed;
 }
 
-function own(record: JsonObject, key: string): unknown {
+function getOwnProperty(record: JsonObject, key: string): unknown {
   return Object.hasOwn(record, key) ? record[key] : undefined;
 }
 
 /** A record that is copied when it is changed. */
-class Draft {
+class CopyOnWriteRecord {
   readonly #origin: JsonObject;
   result: JsonObject;
 
@@ -118,7 +134,7 @@ class Draft {
 }
 
 /** Of the items of what should be no list: nothing in them is known. */
-const NOTHING: Node = {
+const EMPTY_NODE: SchemaNode = {
   types: [],
   nullable: false,
   default: undefined,
@@ -126,15 +142,15 @@ const NOTHING: Node = {
   values: undefined,
   items: undefined,
   required: [],
-  preserves: false,
-  list: 'atomic',
+  preservesUnknownFields: false,
+  listType: 'atomic',
   listKeys: [],
   bounds: {},
   enum: [],
   pattern: undefined,
   format: '',
   rules: [],
-  hasLists: false,
+  hasUniqueLists: false,
   hasRules: false,
   isClosed: true,
 };

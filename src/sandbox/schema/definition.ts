@@ -1,68 +1,69 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { recordAt, recordsAt, type JsonObject } from '../json.ts';
-import { unsupported } from '../refusal.ts';
-import { NONE } from './correlation.ts';
-import { checkLists } from './lists.ts';
-import { type Node, nodeOf } from './node.ts';
-import { checkRules, type RuleTree, ruleTreeOf } from './rules.ts';
-import { type ScalePaths, scalePathsOf } from './scaling.ts';
-import { checkStructure } from './structure.ts';
+import { notEmulatedError } from '../refusal.ts';
+import { NO_OLD_VALUE } from './correlation.ts';
+import { validateListUniqueness } from './lists.ts';
+import { type SchemaNode, parseSchemaNode } from './node.ts';
+import { evaluateCelRules, type CelRuleTree, compileCelRuleTree } from './rules.ts';
+import { type CrdScalePaths, getCrdScalePaths } from './scaling.ts';
+import { validateStructuralSchema } from './structure.ts';
 
 /** What a version of a CustomResourceDefinition demands of its objects. */
-export interface ObjectSchema {
-  readonly root: Node;
-  readonly rules: RuleTree | undefined;
+export interface CompiledCrdSchema {
+  readonly root: SchemaNode;
+  readonly rules: CelRuleTree | undefined;
   readonly hasStatus: boolean;
-  readonly scale: ScalePaths | undefined;
+  readonly scale: CrdScalePaths | undefined;
 }
 
 /**
  * The schema of a version, compiled once for all worlds that have the same. Throws `Unsupported` where the sandbox
  * could not treat objects exactly as the API server does.
  */
-export function schemaFor(definition: KubeObject, version: string): ObjectSchema {
-  const known = byDefinition.get(definition);
-  if (known?.version === version) return known.schema;
-  const found = recordsAt(definition, 'spec', 'versions').find(({ name }) => name === version);
-  if (found === undefined) throw unsupported(`version ${version} of ${definition.metadata.name}`);
-  const text = JSON.stringify([found['schema'], found['subresources']]);
-  let schema = byText.get(text);
-  if (schema === undefined) byText.set(text, (schema = compile(found)));
-  byDefinition.set(definition, { version, schema });
+export function getCompiledCrdSchema(definition: KubeObject, version: string): CompiledCrdSchema {
+  const cached = schemasByCrd.get(definition);
+  if (cached?.version === version) return cached.schema;
+  const crdVersion = recordsAt(definition, 'spec', 'versions').find(({ name }) => name === version);
+  if (crdVersion === undefined) throw notEmulatedError(`version ${version} of ${definition.metadata.name}`);
+  const cacheKey = JSON.stringify([crdVersion['schema'], crdVersion['subresources']]);
+  let schema = schemasByContent.get(cacheKey);
+  if (schema === undefined) schemasByContent.set(cacheKey, (schema = compile(crdVersion)));
+  schemasByCrd.set(definition, { version, schema });
   return schema;
 }
 
 /** Refuses a definition with a schema that is not emulated exactly, before there are objects of it. */
-export function checkSchemas(definition: KubeObject): void {
-  for (const { name } of recordsAt(definition, 'spec', 'versions')) schemaFor(definition, String(name));
+export function assertCrdSchemasSupported(definition: KubeObject): void {
+  for (const { name } of recordsAt(definition, 'spec', 'versions')) getCompiledCrdSchema(definition, String(name));
 }
 
-const byDefinition = new WeakMap<KubeObject, { version: string; schema: ObjectSchema }>();
-const byText = new Map<string, ObjectSchema>();
+const schemasByCrd = new WeakMap<KubeObject, { version: string; schema: CompiledCrdSchema }>();
+const schemasByContent = new Map<string, CompiledCrdSchema>();
 
-function compile(version: JsonObject): ObjectSchema {
+function compile(version: JsonObject): CompiledCrdSchema {
   for (const subresource of Object.keys(recordAt(version, 'subresources'))) {
     if (subresource !== 'status' && subresource !== 'scale')
-      throw unsupported(`the subresource ${subresource} of custom resources`);
+      throw notEmulatedError(`the subresource ${subresource} of custom resources`);
   }
   const source = recordAt(version, 'schema')['openAPIV3Schema'];
-  const root = nodeOf(source, 'the object');
-  if (root.types[0] !== 'object') throw unsupported('CRDs whose root schema is not an object');
+  const root = parseSchemaNode(source, 'the object');
+  if (root.types[0] !== 'object') throw notEmulatedError('CRDs whose root schema is not an object');
   checkDefaults(root, '');
   const hasStatus = recordAt(version, 'subresources')['status'] !== undefined;
-  return { root, rules: ruleTreeOf(root), hasStatus, scale: scalePathsOf(version) };
+  return { root, rules: compileCelRuleTree(root), hasStatus, scale: getCrdScalePaths(version) };
 }
 
 /** The server refuses a default that its own schema refuses, before inner defaults are filled in. */
-function checkDefaults(node: Node, path: string): void {
+function checkDefaults(node: SchemaNode, path: string): void {
   if (node.default !== undefined) {
-    const rules = ruleTreeOf(node, false);
-    const wrong = [
-      ...checkStructure(node.default, NONE, node, path),
-      ...checkLists(node.default, node, path),
-      ...(rules === undefined ? [] : checkRules(node.default, NONE, rules).errors),
+    const rules = compileCelRuleTree(node, false);
+    const firstError = [
+      ...validateStructuralSchema(node.default, NO_OLD_VALUE, node, path),
+      ...validateListUniqueness(node.default, node, path),
+      ...(rules === undefined ? [] : evaluateCelRules(node.default, NO_OLD_VALUE, rules).errors),
     ][0];
-    if (wrong !== undefined) throw unsupported(`a default value that violates its schema: ${path}: ${wrong.message}`);
+    if (firstError !== undefined)
+      throw notEmulatedError(`a default value that violates its schema: ${path}: ${firstError.message}`);
   }
   for (const [name, inner] of node.properties) checkDefaults(inner, path === '' ? name : `${path}.${name}`);
   if (node.values !== undefined) checkDefaults(node.values, `${path}.*`);

@@ -1,57 +1,57 @@
 import type { ResourceType } from '../../kube/object.ts';
-import { invalidFor, type Cause, type Refusal } from '../refusal.ts';
-import { shown } from './go-text.ts';
+import { invalidFieldsError, type StatusCause, type StatusError } from '../refusal.ts';
+import { formatValueForError } from './go-text.ts';
 
 /** One mistake in an object, as the API server tells it. */
-export interface FieldError extends Cause {
+export interface FieldError extends StatusCause {
   readonly reason: `FieldValue${'Invalid' | 'Required' | 'NotSupported' | 'TooLong' | 'TooMany' | 'TypeInvalid' | 'Duplicate' | 'Forbidden'}`;
 }
 
 /** A value that a message does not show. */
-export const OMITTED = Symbol('omitted');
+export const OMITTED_ERROR_VALUE = Symbol('omitted');
 
-export function invalidValue(field: string, value: unknown, detail: string): FieldError {
-  return { reason: 'FieldValueInvalid', field, message: told('Invalid value', value, detail) };
+export function invalidValueError(field: string, value: unknown, detail: string): FieldError {
+  return { reason: 'FieldValueInvalid', field, message: formatMessage('Invalid value', value, detail) };
 }
 
-export function typeInvalid(field: string, value: unknown, detail: string): FieldError {
-  return { reason: 'FieldValueTypeInvalid', field, message: told('Invalid value', value, detail) };
+export function invalidTypeError(field: string, value: unknown, detail: string): FieldError {
+  return { reason: 'FieldValueTypeInvalid', field, message: formatMessage('Invalid value', value, detail) };
 }
 
-export function required(field: string, detail = ''): FieldError {
-  return { reason: 'FieldValueRequired', field, message: told('Required value', OMITTED, detail) };
+export function requiredFieldError(field: string, detail = ''): FieldError {
+  return { reason: 'FieldValueRequired', field, message: formatMessage('Required value', OMITTED_ERROR_VALUE, detail) };
 }
 
-export function forbidden(field: string, detail: string): FieldError {
-  return { reason: 'FieldValueForbidden', field, message: told('Forbidden', OMITTED, detail) };
+export function forbiddenFieldError(field: string, detail: string): FieldError {
+  return { reason: 'FieldValueForbidden', field, message: formatMessage('Forbidden', OMITTED_ERROR_VALUE, detail) };
 }
 
-export function notSupported(field: string, value: unknown, values: readonly string[]): FieldError {
-  const detail = `supported values: ${values.map(shown).join(', ')}`;
-  return { reason: 'FieldValueNotSupported', field, message: told('Unsupported value', value, detail) };
+export function unsupportedValueError(field: string, value: unknown, values: readonly string[]): FieldError {
+  const detail = `supported values: ${values.map(formatValueForError).join(', ')}`;
+  return { reason: 'FieldValueNotSupported', field, message: formatMessage('Unsupported value', value, detail) };
 }
 
-export function tooLong(field: string, most: number): FieldError {
-  const detail = `may not be more than ${most} ${most === 1 ? 'byte' : 'bytes'}`;
-  return { reason: 'FieldValueTooLong', field, message: told('Too long', OMITTED, detail) };
+export function tooLongError(field: string, max: number): FieldError {
+  const detail = `may not be more than ${max} ${max === 1 ? 'byte' : 'bytes'}`;
+  return { reason: 'FieldValueTooLong', field, message: formatMessage('Too long', OMITTED_ERROR_VALUE, detail) };
 }
 
-export function tooMany(field: string, count: number, most: number): FieldError {
-  const detail = `must have at most ${most} ${most === 1 ? 'item' : 'items'}`;
-  return { reason: 'FieldValueTooMany', field, message: told('Too many', count, detail) };
+export function tooManyItemsError(field: string, count: number, max: number): FieldError {
+  const detail = `must have at most ${max} ${max === 1 ? 'item' : 'items'}`;
+  return { reason: 'FieldValueTooMany', field, message: formatMessage('Too many', count, detail) };
 }
 
-export function duplicate(field: string, value: unknown): FieldError {
-  return { reason: 'FieldValueDuplicate', field, message: told('Duplicate value', value, '') };
+export function duplicateValueError(field: string, value: unknown): FieldError {
+  return { reason: 'FieldValueDuplicate', field, message: formatMessage('Duplicate value', value, '') };
 }
 
 /** The Status of an object with these mistakes; the same mistake is told once, and listed as often as it was found. */
-export function refusalOf(type: ResourceType, name: string, errors: readonly FieldError[]): Refusal {
+export function fieldErrorsToApiError(type: ResourceType, name: string, errors: readonly FieldError[]): StatusError {
   const distinct = new Map(errors.map((error) => [`${error.field}: ${error.message}`, error]));
-  return invalidFor(type, name, errors, [...distinct.values()]);
+  return invalidFieldsError(type, name, errors, [...distinct.values()]);
 }
 
-function told(what: string, value: unknown, detail: string): string {
-  const start = value === OMITTED ? what : `${what}: ${shown(value)}`;
+function formatMessage(label: string, value: unknown, detail: string): string {
+  const start = value === OMITTED_ERROR_VALUE ? label : `${label}: ${formatValueForError(value)}`;
   return detail === '' ? start : `${start}: ${detail}`;
 }

@@ -1,24 +1,24 @@
-import { unsupported } from '../refusal.ts';
+import { notEmulatedError } from '../refusal.ts';
 
 export type SchemaType = 'object' | 'array' | 'string' | 'integer' | 'number' | 'boolean';
 
 /** Whether the server checks values of this type against the format; it overlooks those it does not know. */
-export function isCheckedFormat(format: string, type: SchemaType, path: string): boolean {
+export function isValidatedSchemaFormat(format: string, type: SchemaType, path: string): boolean {
   if (type === 'integer') return format === 'int32' || format === 'int64';
   if (type === 'number') return format === 'float' || format === 'double';
   if (type !== 'string') return false;
-  const plain = format.replaceAll('-', '');
-  if (CHECKS.has(plain)) return true;
-  if (!OTHERS.has(plain)) return false;
-  throw unsupported(`the format ${format} at ${path}`);
+  const normalized = format.replaceAll('-', '');
+  if (FORMAT_VALIDATORS.has(normalized)) return true;
+  if (!UNSUPPORTED_FORMATS.has(normalized)) return false;
+  throw notEmulatedError(`the format ${format} at ${path}`);
 }
 
 /** Of a text; a format that is not one of texts has nothing against it. */
-export function hasFormat(text: string, format: string): boolean {
-  return CHECKS.get(format.replaceAll('-', ''))?.(text) ?? true;
+export function matchesStringFormat(text: string, format: string): boolean {
+  return FORMAT_VALIDATORS.get(format.replaceAll('-', ''))?.(text) ?? true;
 }
 
-const CHECKS = new Map<string, (text: string) => boolean>([
+const FORMAT_VALIDATORS = new Map<string, (text: string) => boolean>([
   ['datetime', isDateTime],
   ['date', isDate],
   ['password', () => true],
@@ -26,7 +26,7 @@ const CHECKS = new Map<string, (text: string) => boolean>([
 ]);
 
 /** Known to the server, and not done here. */
-const OTHERS = new Set(
+const UNSUPPORTED_FORMATS = new Set(
   `bsonobjectid uri email hostname ipv4 ipv6 cidr mac uuid3 uuid4 uuid5 isbn isbn10 isbn13 creditcard ssn hexcolor
   rgbcolor byte duration k8sshortname k8slongname`.split(/\s+/),
 );
@@ -45,7 +45,7 @@ function isDate(text: string): boolean {
   const match = /^(\d{4})-(\d{2})-(\d{2})$/.exec(text);
   if (match === null) return false;
   const [year, month, day] = match.slice(1).map(Number) as [number, number, number];
-  const at = new Date(0);
-  at.setUTCFullYear(year, month - 1, day);
-  return at.getUTCMonth() === month - 1 && at.getUTCDate() === day;
+  const date = new Date(0);
+  date.setUTCFullYear(year, month - 1, day);
+  return date.getUTCMonth() === month - 1 && date.getUTCDate() === day;
 }

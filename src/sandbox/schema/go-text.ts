@@ -3,15 +3,15 @@
 import { isRecord } from '../json.ts';
 
 /** A wrong value in a message: text in quotes, numbers and booleans plain, everything else as JSON. */
-export function shown(value: unknown): string {
-  if (typeof value === 'string') return quoted(value);
-  if (typeof value === 'number') return goNumber(value);
+export function formatValueForError(value: unknown): string {
+  if (typeof value === 'string') return quoteGoString(value);
+  if (typeof value === 'number') return formatGoNumber(value);
   if (typeof value === 'boolean') return String(value);
-  return goJson(value);
+  return stringifyGoJson(value);
 }
 
 /** `%q`: what cannot be printed is escaped. */
-export function quoted(text: string): string {
+export function quoteGoString(text: string): string {
   let out = '"';
   for (const char of text) {
     const code = char.codePointAt(0) ?? 0;
@@ -25,12 +25,12 @@ export function quoted(text: string): string {
 }
 
 /** `%v` of an int64 or a float64: JSON numbers without a fraction are int64 where they fit. */
-export function goNumber(value: number): string {
-  return isInteger(value) ? BigInt(value).toString() : goFloat(value);
+export function formatGoNumber(value: number): string {
+  return isGoInt64(value) ? BigInt(value).toString() : formatGoFloat(value);
 }
 
 /** `%v` of a float64. */
-export function goFloat(value: number): string {
+export function formatGoFloat(value: number): string {
   const [digits = '', power = '0'] = value.toExponential().split('e');
   const exponent = Number(power);
   if (exponent >= -4 && exponent < 6) return String(value);
@@ -38,28 +38,28 @@ export function goFloat(value: number): string {
 }
 
 /** Whether Go reads this JSON number as an int64. */
-export function isInteger(value: number): boolean {
+export function isGoInt64(value: number): boolean {
   return Number.isInteger(value) && value >= -(2 ** 63) && value < 2 ** 63;
 }
 
 /** As `encoding/json` writes it: keys in order, and nothing that HTML could take for markup. */
-export function goJson(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(goJson).join(',')}]`;
+export function stringifyGoJson(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(stringifyGoJson).join(',')}]`;
   if (isRecord(value)) {
-    const keys = Object.keys(value).sort(byCodePoint);
-    return `{${keys.map((key) => `${goJson(key)}:${goJson(value[key])}`).join(',')}}`;
+    const keys = Object.keys(value).sort(compareByCodePoint);
+    return `{${keys.map((key) => `${stringifyGoJson(key)}:${stringifyGoJson(value[key])}`).join(',')}}`;
   }
-  if (typeof value === 'number' && isInteger(value)) return goNumber(value);
+  if (typeof value === 'number' && isGoInt64(value)) return formatGoNumber(value);
   return JSON.stringify(value ?? null).replace(MARKUP, (char) => `\\u${hex(char.charCodeAt(0), 4)}`);
 }
 
 /** The order of UTF-8 bytes, in which Go sorts. */
-export function byCodePoint(a: string, b: string): number {
+export function compareByCodePoint(a: string, b: string): number {
   return Buffer.compare(Buffer.from(a), Buffer.from(b));
 }
 
 /** How many characters Go counts in a text. */
-export function codePoints(text: string): number {
+export function countCodePoints(text: string): number {
   let count = 0;
   for (const _ of text) count++;
   return count;

@@ -1,50 +1,52 @@
 import { isRecord, type JsonObject } from '../json.ts';
-import { innerOf } from './decoding.ts';
-import { duplicate, type FieldError, invalidValue } from './field-error.ts';
-import { goJson } from './go-text.ts';
-import type { Node } from './node.ts';
+import { childSchemaNode } from './decoding.ts';
+import { duplicateValueError, type FieldError, invalidValueError } from './field-error.ts';
+import { stringifyGoJson } from './go-text.ts';
+import type { SchemaNode } from './node.ts';
 
 /** The items that lists of type set or map hold twice. */
-export function checkLists(value: unknown, node: Node, path: string): FieldError[] {
-  if (!node.hasLists) return [];
+export function validateListUniqueness(value: unknown, node: SchemaNode, path: string): FieldError[] {
+  if (!node.hasUniqueLists) return [];
   if (Array.isArray(value)) return [...checkList(value, node, path), ...checkItems(value, node, path)];
   if (!isRecord(value)) return [];
   return Object.keys(value).flatMap((key) => {
-    const inner = innerOf(node, key);
-    return inner?.hasLists === true ? checkLists(value[key], inner, pathTo(path, key, node)) : [];
+    const inner = childSchemaNode(node, key);
+    return inner?.hasUniqueLists === true
+      ? validateListUniqueness(value[key], inner, childFieldPath(path, key, node))
+      : [];
   });
 }
 
 /** The path of a member as the API server writes it: the free keys of a map are in brackets. */
-export function pathTo(path: string, key: string, node: Node): string {
+export function childFieldPath(path: string, key: string, node: SchemaNode): string {
   if (!node.properties.has(key)) return `${path}[${key}]`;
   return path === '' ? key : `${path}.${key}`;
 }
 
-function checkItems(list: readonly unknown[], { items }: Node, path: string): FieldError[] {
-  if (items?.hasLists !== true) return [];
-  return list.flatMap((item, i) => checkLists(item, items, `${path}[${i}]`));
+function checkItems(list: readonly unknown[], { items }: SchemaNode, path: string): FieldError[] {
+  if (items?.hasUniqueLists !== true) return [];
+  return list.flatMap((item, i) => validateListUniqueness(item, items, `${path}[${i}]`));
 }
 
-function checkList(list: readonly unknown[], node: Node, path: string): FieldError[] {
-  if (node.list === 'atomic') return [];
-  if (node.list === 'set') return repeated(list).map((i) => duplicate(`${path}[${i}]`, list[i]));
-  const wrong = list.findIndex((item) => item !== null && !isRecord(item));
-  if (wrong >= 0) {
+function checkList(list: readonly unknown[], node: SchemaNode, path: string): FieldError[] {
+  if (node.listType === 'atomic') return [];
+  if (node.listType === 'set') return duplicateIndexes(list).map((i) => duplicateValueError(`${path}[${i}]`, list[i]));
+  const invalidIndex = list.findIndex((item) => item !== null && !isRecord(item));
+  if (invalidIndex >= 0) {
     const detail = 'must be an object for an array of list-type map';
-    return [invalidValue(`${path}[${wrong}]`, list[wrong], detail)];
+    return [invalidValueError(`${path}[${invalidIndex}]`, list[invalidIndex], detail)];
   }
   const keys = list.map((item) => keysOf(item, node.listKeys));
-  return repeated(keys).map((i) => duplicate(`${path}[${i}]`, keys[i]));
+  return duplicateIndexes(keys).map((i) => duplicateValueError(`${path}[${i}]`, keys[i]));
 }
 
 /** Where something stands for the second time; the third is not told. */
-function repeated(list: readonly unknown[]): number[] {
-  const times = new Map<string, number>();
+function duplicateIndexes(list: readonly unknown[]): number[] {
+  const counts = new Map<string, number>();
   return list.flatMap((item, i) => {
-    const text = goJson(item);
-    const count = (times.get(text) ?? 0) + 1;
-    times.set(text, count);
+    const text = stringifyGoJson(item);
+    const count = (counts.get(text) ?? 0) + 1;
+    counts.set(text, count);
     return count === 2 ? [i] : [];
   });
 }

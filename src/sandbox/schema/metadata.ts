@@ -1,28 +1,28 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { isRecord } from '../json.ts';
-import { type FieldError, invalidValue } from './field-error.ts';
+import { type FieldError, invalidValueError } from './field-error.ts';
 
 /** What is wrong with the metadata of a new custom resource. Its namespace is checked where it is looked up. */
-export function checkNewMetadata(metadata: KubeObject['metadata']): FieldError[] {
+export function validateMetadataOnCreate(metadata: KubeObject['metadata']): FieldError[] {
   const { name, generateName } = metadata as KubeObject['metadata'] & { generateName?: string };
   return [
     ...(generateName === undefined || generateName === ''
       ? []
-      : checkName(generateName.replace(/-$/, 'a'), generateName)),
-    ...subdomainFaults(name).map((fault) => invalidValue('metadata.name', name, fault)),
+      : checkGenerateName(generateName.replace(/-$/, 'a'), generateName)),
+    ...subdomainErrors(name).map((problem) => invalidValueError('metadata.name', name, problem)),
     ...checkCommon(metadata),
     ...checkFinalizers(metadata),
   ];
 }
 
 /** The same of a built-in kind, whose finalizers have to be qualified; the server looks more than once at a change. */
-export function checkBuiltInMetadata(metadata: KubeObject['metadata'], old?: KubeObject['metadata']): FieldError[] {
+export function validateBuiltInMetadata(metadata: KubeObject['metadata'], old?: KubeObject['metadata']): FieldError[] {
   if (metadata === old) return [];
   const finalizers = (metadata.finalizers ?? []).flatMap((text, i) =>
-    text.includes('/') || STANDARD.has(text)
+    text.includes('/') || STANDARD_FINALIZERS.has(text)
       ? []
       : [
-          invalidValue(
+          invalidValueError(
             `metadata.finalizers[${i}]`,
             text,
             'name is neither a standard finalizer name nor is it fully qualified',
@@ -31,14 +31,16 @@ export function checkBuiltInMetadata(metadata: KubeObject['metadata'], old?: Kub
   );
   const common = checkCommon(metadata);
   if (old === undefined) {
-    const names = subdomainFaults(metadata.name).map((fault) => invalidValue('metadata.name', metadata.name, fault));
+    const names = subdomainErrors(metadata.name).map((problem) =>
+      invalidValueError('metadata.name', metadata.name, problem),
+    );
     return [...names, ...common, ...finalizers];
   }
   return [...common, ...finalizers, ...common, ...common, ...common, ...finalizers];
 }
 
 /** What is wrong with the metadata that a write leaves. */
-export function checkMetadata(metadata: KubeObject['metadata'], old: KubeObject['metadata']): FieldError[] {
+export function validateMetadataOnUpdate(metadata: KubeObject['metadata'], old: KubeObject['metadata']): FieldError[] {
   if (metadata === old) return [];
   const common = checkCommon(metadata);
   // The server looks three times, and tells each time.
@@ -47,104 +49,108 @@ export function checkMetadata(metadata: KubeObject['metadata'], old: KubeObject[
 
 function checkFinalizers({ finalizers = [] }: KubeObject['metadata']): FieldError[] {
   return finalizers.flatMap((text) =>
-    qualifiedNameFaults(text).map((fault) => invalidValue('metadata.finalizers', text, fault)),
+    qualifiedNameErrors(text).map((problem) => invalidValueError('metadata.finalizers', text, problem)),
   );
 }
 
 /** Labels and annotations that are no texts: the server cannot even read them. */
-export function unreadableMetadata({ labels, annotations }: KubeObject['metadata']): string | undefined {
+export function findMetadataDecodeError({ labels, annotations }: KubeObject['metadata']): string | undefined {
   for (const [field, map] of Object.entries({ labels, annotations })) {
     for (const value of Object.values((map ?? {}) as Record<string, unknown>)) {
       if (typeof value === 'string' || value === null) continue;
-      const what = Array.isArray(value) ? 'array' : typeof value === 'boolean' ? 'bool' : typeof value;
-      return `json: cannot unmarshal ${what} into Go struct field ObjectMeta.${field} of type string`;
+      const jsonType = Array.isArray(value) ? 'array' : typeof value === 'boolean' ? 'bool' : typeof value;
+      return `json: cannot unmarshal ${jsonType} into Go struct field ObjectMeta.${field} of type string`;
     }
   }
   return undefined;
 }
 
 /** What the server warns of, and lets pass, in finalizers that were not there before. */
-export function finalizerWarnings(now: readonly string[] = [], before: readonly string[] = []): string[] {
-  const added = [...new Set(now)].filter((text) => !before.includes(text)).sort();
+export function finalizerWarnings(current: readonly string[] = [], previous: readonly string[] = []): string[] {
+  const added = [...new Set(current)].filter((text) => !previous.includes(text)).sort();
   return added.flatMap((text) => {
-    const warn = (what: string): string => `metadata.finalizers: "${text}": ${what}`;
-    const faults = qualifiedNameFaults(text).map(warn);
-    if (text.includes('/') || STANDARD.has(text)) return faults;
+    const warn = (detail: string): string => `metadata.finalizers: "${text}": ${detail}`;
+    const problems = qualifiedNameErrors(text).map(warn);
+    if (text.includes('/') || STANDARD_FINALIZERS.has(text)) return problems;
     const including = text.includes('.') ? ' including a path (/)' : '';
-    const what = `prefer a domain-qualified finalizer name${including} to avoid accidental conflicts with other finalizer writers`;
-    return [...faults, warn(what)];
+    const advice = `prefer a domain-qualified finalizer name${including} to avoid accidental conflicts with other finalizer writers`;
+    return [...problems, warn(advice)];
   });
 }
 
-const STANDARD = new Set(['orphan', 'foregroundDeletion', 'kubernetes']);
+const STANDARD_FINALIZERS = new Set(['orphan', 'foregroundDeletion', 'kubernetes']);
 
-function checkName(name: string, shown: string): FieldError[] {
-  return subdomainFaults(name).map((fault) => invalidValue('metadata.generateName', shown, fault));
+function checkGenerateName(name: string, reportedValue: string): FieldError[] {
+  return subdomainErrors(name).map((problem) => invalidValueError('metadata.generateName', reportedValue, problem));
 }
 
 function checkCommon({ labels = {}, annotations = {}, ownerReferences = [] }: KubeObject['metadata']): FieldError[] {
-  const at = (field: string, value: string, faults: readonly string[]): FieldError[] =>
-    faults.map((fault) => invalidValue(`metadata.${field}`, value, fault));
+  const toFieldErrors = (field: string, value: string, problems: readonly string[]): FieldError[] =>
+    problems.map((problem) => invalidValueError(`metadata.${field}`, value, problem));
   return [
     ...Object.entries(labels).flatMap(([key, value]) => [
-      ...at('labels', key, qualifiedNameFaults(key)),
-      ...at('labels', value, labelValueFaults(value)),
+      ...toFieldErrors('labels', key, qualifiedNameErrors(key)),
+      ...toFieldErrors('labels', value, labelValueErrors(value)),
     ]),
-    ...Object.keys(annotations).flatMap((key) => at('annotations', key, qualifiedNameFaults(key.toLowerCase()))),
-    ...controllerFaults(ownerReferences),
+    ...Object.keys(annotations).flatMap((key) =>
+      toFieldErrors('annotations', key, qualifiedNameErrors(key.toLowerCase())),
+    ),
+    ...multipleControllerErrors(ownerReferences),
     ...(ownerReferences as readonly unknown[]).flatMap((owner) =>
       (['apiVersion', 'kind', 'name', 'uid'] as const).flatMap((field) => {
         const value = isRecord(owner) ? owner[field] : undefined;
-        const fault = field === 'apiVersion' ? 'version must not be empty' : 'must not be empty';
+        const problem = field === 'apiVersion' ? 'version must not be empty' : 'must not be empty';
         const isEmpty = value === undefined || value === null || value === '';
-        return isEmpty ? [invalidValue(`metadata.ownerReferences.${field}`, '', fault)] : [];
+        return isEmpty ? [invalidValueError(`metadata.ownerReferences.${field}`, '', problem)] : [];
       }),
     ),
   ];
 }
 
-function controllerFaults(owners: NonNullable<KubeObject['metadata']['ownerReferences']>): FieldError[] {
+function multipleControllerErrors(owners: NonNullable<KubeObject['metadata']['ownerReferences']>): FieldError[] {
   const [first, second] = owners.filter(({ controller }) => controller === true);
   if (first === undefined || second === undefined) return [];
   const [a, b] = [first, second].map(({ kind, name }) => `${kind}/${name}`);
-  const why = `Only one reference can have Controller set to true. Found "true" in references for ${a} and ${b}`;
+  const detail = `Only one reference can have Controller set to true. Found "true" in references for ${a} and ${b}`;
   // In the order in which the server declares their fields.
-  const shown = owners.map(({ apiVersion, kind, name, uid, controller, blockOwnerDeletion }) => {
+  const reportedValue = owners.map(({ apiVersion, kind, name, uid, controller, blockOwnerDeletion }) => {
     return { apiVersion, kind, name, uid, controller, blockOwnerDeletion };
   });
-  const message = `Invalid value: ${JSON.stringify(shown)}: ${why}`;
+  const message = `Invalid value: ${JSON.stringify(reportedValue)}: ${detail}`;
   return [{ field: 'metadata.ownerReferences', message, reason: 'FieldValueInvalid' }];
 }
 
 const LABEL = '[a-z0-9]([-a-z0-9]*[a-z0-9])?';
 const SUBDOMAIN = `${LABEL}(\\.${LABEL})*`;
 const NAME = '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]';
-const isSubdomain = new RegExp(`^${SUBDOMAIN}$`);
-const isName = new RegExp(`^${NAME}$`);
+const SUBDOMAIN_REGEX = new RegExp(`^${SUBDOMAIN}$`);
+const NAME_REGEX = new RegExp(`^${NAME}$`);
 
-function subdomainFaults(text: string): string[] {
-  const what =
+function subdomainErrors(text: string): string[] {
+  const description =
     "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character";
   return [
     ...(Buffer.byteLength(text) > 253 ? ['must be no more than 253 bytes'] : []),
-    ...(isSubdomain.test(text) ? [] : [`${what} (e.g. 'example.com', regex used for validation is '${SUBDOMAIN}')`]),
+    ...(SUBDOMAIN_REGEX.test(text)
+      ? []
+      : [`${description} (e.g. 'example.com', regex used for validation is '${SUBDOMAIN}')`]),
   ];
 }
 
 /** Of a name that is one label of a domain name; a Service's begins with a letter. */
-export function labelNameFaults(name: string, isService: boolean): FieldError[] {
+export function validateDnsLabelName(name: string, isService: boolean): FieldError[] {
   const pattern = isService ? '[a-z]([-a-z0-9]*[a-z0-9])?' : LABEL;
-  const what = isService
+  const description = isService
     ? "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an alphabetic character, and end with an alphanumeric character (e.g. 'my-name',  or 'abc-123', regex used for validation is"
     : "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and must start and end with an alphanumeric character (e.g. 'my-name',  or '123-abc', regex used for validation is";
-  const faults = [
+  const problems = [
     ...(Buffer.byteLength(name) > 63 ? ['must be no more than 63 bytes'] : []),
-    ...(new RegExp(`^${pattern}$`).test(name) ? [] : [`${what} '${pattern}')`]),
+    ...(new RegExp(`^${pattern}$`).test(name) ? [] : [`${description} '${pattern}')`]),
   ];
-  return faults.map((fault) => invalidValue('metadata.name', name, fault));
+  return problems.map((problem) => invalidValueError('metadata.name', name, problem));
 }
 
-function qualifiedNameFaults(text: string): string[] {
+function qualifiedNameErrors(text: string): string[] {
   const parts = text.split('/');
   const characters = `must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '${NAME}')`;
   if (parts.length > 2) {
@@ -155,19 +161,19 @@ function qualifiedNameFaults(text: string): string[] {
   const name = parts.at(-1) ?? '';
   const prefix = parts.length === 2 ? parts[0] : undefined;
   return [
-    ...(prefix === undefined ? [] : prefix === '' ? ['must be non-empty'] : subdomainFaults(prefix)).map(
-      (fault) => `prefix part ${fault}`,
+    ...(prefix === undefined ? [] : prefix === '' ? ['must be non-empty'] : subdomainErrors(prefix)).map(
+      (problem) => `prefix part ${problem}`,
     ),
     ...(name === '' ? ['name part must be non-empty'] : []),
     ...(Buffer.byteLength(name) > 63 ? ['name part must be no more than 63 bytes'] : []),
-    ...(isName.test(name) ? [] : [`name part ${characters}`]),
+    ...(NAME_REGEX.test(name) ? [] : [`name part ${characters}`]),
   ];
 }
 
-function labelValueFaults(text: string): string[] {
-  const what = `a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is '(${NAME})?')`;
+function labelValueErrors(text: string): string[] {
+  const description = `a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is '(${NAME})?')`;
   return [
     ...(Buffer.byteLength(text) > 63 ? ['must be no more than 63 bytes'] : []),
-    ...(text === '' || isName.test(text) ? [] : [what]),
+    ...(text === '' || NAME_REGEX.test(text) ? [] : [description]),
   ];
 }

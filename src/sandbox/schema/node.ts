@@ -1,37 +1,37 @@
 import { isRecord, type JsonObject, recordAt } from '../json.ts';
-import { unsupported } from '../refusal.ts';
-import { isCheckedFormat, type SchemaType } from './formats.ts';
-import { regExpFor } from './re2.ts';
+import { notEmulatedError } from '../refusal.ts';
+import { isValidatedSchemaFormat, type SchemaType } from './formats.ts';
+import { compileGoRegExp } from './re2.ts';
 
 /** One place of a structural schema, made ready for objects to be held against it. */
-export interface Node {
+export interface SchemaNode {
   /** As the server names it in messages; two for int-or-string, none where any value may stand. */
   readonly types: readonly SchemaType[];
   readonly nullable: boolean;
   readonly default: unknown;
-  readonly properties: ReadonlyMap<string, Node>;
+  readonly properties: ReadonlyMap<string, SchemaNode>;
   /** Of a map with free keys. */
-  readonly values: Node | undefined;
-  readonly items: Node | undefined;
+  readonly values: SchemaNode | undefined;
+  readonly items: SchemaNode | undefined;
   readonly required: readonly string[];
-  readonly preserves: boolean;
-  readonly list: 'atomic' | 'set' | 'map';
+  readonly preservesUnknownFields: boolean;
+  readonly listType: 'atomic' | 'set' | 'map';
   readonly listKeys: readonly string[];
-  readonly bounds: Bounds;
+  readonly bounds: SchemaBounds;
   readonly enum: readonly unknown[];
   readonly pattern: { readonly source: string; readonly regExp: RegExp } | undefined;
   /** Only one that the server checks. */
   readonly format: string;
-  readonly rules: readonly RuleSource[];
+  readonly rules: readonly CelValidationRule[];
   /** Some list here or below must not hold an item twice. */
-  readonly hasLists: boolean;
+  readonly hasUniqueLists: boolean;
   /** Some rule is here or below. */
   readonly hasRules: boolean;
   /** Every field here and below is known: the same value again is then never refused. */
   readonly isClosed: boolean;
 }
 
-export interface Bounds {
+export interface SchemaBounds {
   readonly minimum?: number;
   readonly maximum?: number;
   readonly exclusiveMinimum?: boolean;
@@ -46,7 +46,7 @@ export interface Bounds {
 }
 
 /** One of `x-kubernetes-validations`. */
-export interface RuleSource {
+export interface CelValidationRule {
   readonly rule: string;
   readonly message?: string;
   readonly messageExpression?: string;
@@ -55,22 +55,25 @@ export interface RuleSource {
 }
 
 /** Reads a schema; throws `Unsupported` for whatever is not emulated exactly. */
-export function nodeOf(schema: unknown, path: string): Node {
-  if (!isRecord(schema)) throw unsupported(`the schema at ${path}`);
+export function parseSchemaNode(schema: unknown, path: string): SchemaNode {
+  if (!isRecord(schema)) throw notEmulatedError(`the schema at ${path}`);
   for (const key of Object.keys(schema)) {
-    if (!KNOWN.has(key)) throw unsupported(`${key} in the schema at ${path}`);
+    if (!SUPPORTED_KEYWORDS.has(key)) throw notEmulatedError(`${key} in the schema at ${path}`);
   }
   const properties = new Map(
-    Object.entries(recordAt(schema, 'properties')).map(([name, inner]) => [name, nodeOf(inner, `${path}.${name}`)]),
+    Object.entries(recordAt(schema, 'properties')).map(([name, inner]) => [
+      name,
+      parseSchemaNode(inner, `${path}.${name}`),
+    ]),
   );
-  const values = within(schema, 'additionalProperties', `${path}.*`);
-  const items = within(schema, 'items', `${path}[]`);
+  const values = parseChildSchema(schema, 'additionalProperties', `${path}.*`);
+  const items = parseChildSchema(schema, 'items', `${path}[]`);
   const types = typesOf(schema, path);
-  const preserves = schema['x-kubernetes-preserve-unknown-fields'] === true;
-  const below = [...properties.values(), values, items].filter((node) => node !== undefined);
-  const list = (schema['x-kubernetes-list-type'] ?? 'atomic') as Node['list'];
+  const preservesUnknownFields = schema['x-kubernetes-preserve-unknown-fields'] === true;
+  const children = [...properties.values(), values, items].filter((node) => node !== undefined);
+  const listType = (schema['x-kubernetes-list-type'] ?? 'atomic') as SchemaNode['listType'];
   const pattern = schema['pattern'];
-  const node: Node = {
+  const node: SchemaNode = {
     types,
     nullable: schema['nullable'] === true,
     default: schema['default'],
@@ -78,56 +81,58 @@ export function nodeOf(schema: unknown, path: string): Node {
     values,
     items,
     required: (schema['required'] ?? []) as string[],
-    preserves,
-    list,
+    preservesUnknownFields,
+    listType,
     listKeys: (schema['x-kubernetes-list-map-keys'] ?? []) as string[],
     bounds: boundsOf(schema, types, path),
     enum: (schema['enum'] ?? []) as unknown[],
     pattern:
-      typeof pattern === 'string' && pattern !== '' ? { source: pattern, regExp: regExpFor(pattern) } : undefined,
+      typeof pattern === 'string' && pattern !== '' ? { source: pattern, regExp: compileGoRegExp(pattern) } : undefined,
     format: formatOf(schema, types, path),
-    rules: (schema['x-kubernetes-validations'] ?? []) as RuleSource[],
-    hasLists: list !== 'atomic' || below.some((inner) => inner.hasLists),
-    hasRules: schema['x-kubernetes-validations'] !== undefined || below.some((inner) => inner.hasRules),
-    isClosed: !preserves && below.every((inner) => inner.isClosed),
+    rules: (schema['x-kubernetes-validations'] ?? []) as CelValidationRule[],
+    hasUniqueLists: listType !== 'atomic' || children.some((inner) => inner.hasUniqueLists),
+    hasRules: schema['x-kubernetes-validations'] !== undefined || children.some((inner) => inner.hasRules),
+    isClosed: !preservesUnknownFields && children.every((inner) => inner.isClosed),
   };
   checkList(node, path);
   return node;
 }
 
-function within(schema: JsonObject, key: string, path: string): Node | undefined {
+function parseChildSchema(schema: JsonObject, key: string, path: string): SchemaNode | undefined {
   const inner = schema[key];
   if (inner === undefined) return undefined;
-  if (!isRecord(inner)) throw unsupported(`${key}: ${JSON.stringify(inner)} in the schema at ${path}`);
-  return nodeOf(inner, path);
+  if (!isRecord(inner)) throw notEmulatedError(`${key}: ${JSON.stringify(inner)} in the schema at ${path}`);
+  return parseSchemaNode(inner, path);
 }
 
 function typesOf(schema: JsonObject, path: string): SchemaType[] {
   const type = schema['type'] as SchemaType | undefined;
   if (schema['x-kubernetes-int-or-string'] === true) {
-    if (type !== undefined) throw unsupported(`type together with x-kubernetes-int-or-string at ${path}`);
+    if (type !== undefined) throw notEmulatedError(`type together with x-kubernetes-int-or-string at ${path}`);
     return ['integer', 'string'];
   }
   if (type === undefined) {
-    if (schema['x-kubernetes-preserve-unknown-fields'] !== true) throw unsupported(`a schema without type at ${path}`);
+    if (schema['x-kubernetes-preserve-unknown-fields'] !== true)
+      throw notEmulatedError(`a schema without type at ${path}`);
     return [];
   }
-  if (!TYPES.has(type)) throw unsupported(`type: ${type} in the schema at ${path}`);
+  if (!TYPES.has(type)) throw notEmulatedError(`type: ${type} in the schema at ${path}`);
   if (type === 'object' && schema['properties'] !== undefined && schema['additionalProperties'] !== undefined) {
-    throw unsupported(`properties together with additionalProperties at ${path}`);
+    throw notEmulatedError(`properties together with additionalProperties at ${path}`);
   }
-  if (type === 'array' && schema['items'] === undefined) throw unsupported(`an array without items at ${path}`);
+  if (type === 'array' && schema['items'] === undefined) throw notEmulatedError(`an array without items at ${path}`);
   return [type];
 }
 
-function boundsOf(schema: JsonObject, types: readonly SchemaType[], path: string): Bounds {
+function boundsOf(schema: JsonObject, types: readonly SchemaType[], path: string): SchemaBounds {
   const bounds: Record<string, unknown> = {};
   for (const key of BOUNDS) {
     const bound = schema[key];
     if (bound === undefined) continue;
-    if (types.length !== 1 && NUMERIC.has(key)) throw unsupported(`${key} without a single type at ${path}`);
+    if (types.length !== 1 && NUMERIC_BOUNDS.has(key))
+      throw notEmulatedError(`${key} without a single type at ${path}`);
     if (types[0] === 'integer' && typeof bound === 'number' && !Number.isSafeInteger(bound)) {
-      throw unsupported(`${key}: ${bound} of an integer at ${path}`);
+      throw notEmulatedError(`${key}: ${bound} of an integer at ${path}`);
     }
     bounds[key] = bound;
   }
@@ -137,24 +142,25 @@ function boundsOf(schema: JsonObject, types: readonly SchemaType[], path: string
 function formatOf(schema: JsonObject, types: readonly SchemaType[], path: string): string {
   const format = schema['format'];
   if (typeof format !== 'string') return '';
-  if (types.length !== 1) throw unsupported(`a format without a single type at ${path}`);
-  return isCheckedFormat(format, types[0] ?? 'object', path) ? format : '';
+  if (types.length !== 1) throw notEmulatedError(`a format without a single type at ${path}`);
+  return isValidatedSchemaFormat(format, types[0] ?? 'object', path) ? format : '';
 }
 
-function checkList(node: Node, path: string): void {
-  if (schemaIsNoList(node)) throw unsupported(`x-kubernetes-list-type on a non-array field at ${path}`);
-  if (!['atomic', 'set', 'map'].includes(node.list))
-    throw unsupported(`x-kubernetes-list-type ${node.list} at ${path}`);
-  if (node.list !== 'map') return;
+function checkList(node: SchemaNode, path: string): void {
+  if (hasListTypeOnNonArray(node)) throw notEmulatedError(`x-kubernetes-list-type on a non-array field at ${path}`);
+  if (!['atomic', 'set', 'map'].includes(node.listType))
+    throw notEmulatedError(`x-kubernetes-list-type ${node.listType} at ${path}`);
+  if (node.listType !== 'map') return;
   const hasKey = (key: string): boolean => {
     const inner = node.items?.properties.get(key);
     return inner !== undefined && (node.items?.required.includes(key) === true || inner.default !== undefined);
   };
-  if (node.listKeys.length === 0 || !node.listKeys.every(hasKey)) throw unsupported(`optional list keys at ${path}`);
+  if (node.listKeys.length === 0 || !node.listKeys.every(hasKey))
+    throw notEmulatedError(`optional list keys at ${path}`);
 }
 
-function schemaIsNoList(node: Node): boolean {
-  return node.list !== 'atomic' && node.types[0] !== 'array';
+function hasListTypeOnNonArray(node: SchemaNode): boolean {
+  return node.listType !== 'atomic' && node.types[0] !== 'array';
 }
 
 const TYPES = new Set<string>(['object', 'array', 'string', 'integer', 'number', 'boolean'] satisfies SchemaType[]);
@@ -170,9 +176,9 @@ const BOUNDS = [
   'maxItems',
   'minProperties',
   'maxProperties',
-] as const satisfies readonly (keyof Bounds)[];
-const NUMERIC = new Set<string>(BOUNDS.slice(0, 5));
-const KNOWN = new Set<string>([
+] as const satisfies readonly (keyof SchemaBounds)[];
+const NUMERIC_BOUNDS = new Set<string>(BOUNDS.slice(0, 5));
+const SUPPORTED_KEYWORDS = new Set<string>([
   ...BOUNDS,
   'description',
   'title',

@@ -1,21 +1,21 @@
-import { unsupported } from '../refusal.ts';
+import { notEmulatedError } from '../refusal.ts';
 
 /**
  * The value of a Kubernetes quantity in billionths, exactly as the API server reckons it: less than a billionth
  * counts as one, binary units end at 2^63-1. The message that the server has for it where it is none.
  */
-export function parseQuantity(text: string): bigint | QuantityError {
-  if (text === '') return FORMAT;
+export function parseQuantity(text: string): bigint | QuantityParseError {
+  if (text === '') return FORMAT_ERROR;
   const match = /^([+-]?)([0-9]*)(?:\.([0-9]*))?([eEinumkKMGTP]*[-+]?[0-9]*)$/.exec(text);
-  if (match === null) return FORMAT;
+  if (match === null) return FORMAT_ERROR;
   const [, sign = '', whole = '', fraction = '', suffix = ''] = match;
   const scale = scaleOf(suffix);
-  if (scale === undefined) return SUFFIX;
+  if (scale === undefined) return SUFFIX_ERROR;
   const digits = BigInt(whole + fraction || '0');
-  const [numerator, tens] = 'two' in scale ? [digits << BigInt(scale.two), 0] : [digits, scale.ten];
-  const power = 9 + tens - fraction.length;
+  const [numerator, decimalExponent] = 'two' in scale ? [digits << BigInt(scale.two), 0] : [digits, scale.ten];
+  const power = 9 + decimalExponent - fraction.length;
   let value = power >= 0 ? numerator * 10n ** BigInt(power) : roundUp(numerator, 10n ** BigInt(-power));
-  if ('two' in scale && value > LIMIT) value = LIMIT;
+  if ('two' in scale && value > MAX_BINARY_NANO_UNITS) value = MAX_BINARY_NANO_UNITS;
   return sign === '-' ? -value : value;
 }
 
@@ -31,24 +31,25 @@ export function canonicalQuantity(text: string): string {
   if (value === 0n) return '0';
   if (text.endsWith('i') && value % 1000n === 0n && value >= 1_024_000n) {
     const bytes = value / 1000n;
-    const [suffix = '', power = 0] = [...BINARY].findLast(([, bits]) => bytes % (1n << BigInt(bits)) === 0n) ?? [];
+    const [suffix = '', power = 0] =
+      [...BINARY_SUFFIXES].findLast(([, bits]) => bytes % (1n << BigInt(bits)) === 0n) ?? [];
     return `${bytes >> BigInt(power)}${suffix}`;
   }
   let exponent = -3;
   for (; value % 1000n === 0n; value /= 1000n) exponent += 3;
   if (/[eE][+-]?[0-9]+$/.test(text)) return exponent === 0 ? `${value}` : `${value}e${exponent}`;
-  return `${value}${[...DECIMAL].find(([, power]) => power === exponent)?.[0] ?? ''}`;
+  return `${value}${[...DECIMAL_SUFFIXES].find(([, power]) => power === exponent)?.[0] ?? ''}`;
 }
 
 /** What is wrong with it, in the server's words. */
-export type QuantityError = { readonly says: string };
+export type QuantityParseError = { readonly message: string };
 
-const FORMAT: QuantityError = {
-  says: "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'",
+const FORMAT_ERROR: QuantityParseError = {
+  message: "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'",
 };
-const SUFFIX: QuantityError = { says: "unable to parse quantity's suffix" };
-const LIMIT = (2n ** 63n - 1n) * 10n ** 9n;
-const DECIMAL = new Map([
+const SUFFIX_ERROR: QuantityParseError = { message: "unable to parse quantity's suffix" };
+const MAX_BINARY_NANO_UNITS = (2n ** 63n - 1n) * 10n ** 9n;
+const DECIMAL_SUFFIXES = new Map([
   ['n', -9],
   ['u', -6],
   ['m', -3],
@@ -60,7 +61,7 @@ const DECIMAL = new Map([
   ['P', 15],
   ['E', 18],
 ]);
-const BINARY = new Map([
+const BINARY_SUFFIXES = new Map([
   ['Ki', 10],
   ['Mi', 20],
   ['Gi', 30],
@@ -70,13 +71,13 @@ const BINARY = new Map([
 ]);
 
 function scaleOf(suffix: string): { ten: number } | { two: number } | undefined {
-  const ten = DECIMAL.get(suffix);
+  const ten = DECIMAL_SUFFIXES.get(suffix);
   if (ten !== undefined) return { ten };
-  const two = BINARY.get(suffix);
+  const two = BINARY_SUFFIXES.get(suffix);
   if (two !== undefined) return { two };
   const exponent = /^[eE]([+-]?[0-9]+)$/.exec(suffix)?.[1];
   if (exponent === undefined) return undefined;
-  if (Math.abs(Number(exponent)) > 1000) throw unsupported(`quantities with the exponent ${exponent}`);
+  if (Math.abs(Number(exponent)) > 1000) throw notEmulatedError(`quantities with the exponent ${exponent}`);
   return { ten: Number(exponent) };
 }
 

@@ -1,74 +1,74 @@
-import { unsupported } from '../refusal.ts';
+import { notEmulatedError } from '../refusal.ts';
 
 /**
  * A regular expression of Go as one of JavaScript that matches the same texts. What the two could understand
  * differently is refused.
  */
-export function regExpFor(source: string): RegExp {
-  const known = cache.get(source);
-  if (known !== undefined) return known;
-  const made = translate(source);
-  cache.set(source, made);
-  return made;
+export function compileGoRegExp(source: string): RegExp {
+  const cached = cache.get(source);
+  if (cached !== undefined) return cached;
+  const regExp = translate(source);
+  cache.set(source, regExp);
+  return regExp;
 }
 
 const cache = new Map<string, RegExp>();
 
 function translate(source: string): RegExp {
-  const refuse = (what: string): never => {
-    throw unsupported(`${what} in the regular expression ${source}`);
+  const throwUnsupported = (feature: string): never => {
+    throw notEmulatedError(`${feature} in the regular expression ${source}`);
   };
   const ignoreCase = source.startsWith('(?i)');
   let rest = ignoreCase ? source.slice(4) : source;
   let out = '';
   let inClass = false;
-  const take = (pattern: RegExp): string | undefined => {
+  const consume = (pattern: RegExp): string | undefined => {
     const text = pattern.exec(rest)?.[0];
     if (text !== undefined) rest = rest.slice(text.length);
     return text;
   };
   for (; rest.length > 0;) {
-    const escape = take(/^\\(x\{[0-9a-fA-F]+\}|x[0-9a-fA-F]{2}|[^])?/u);
+    const escape = consume(/^\\(x\{[0-9a-fA-F]+\}|x[0-9a-fA-F]{2}|[^])?/u);
     if (escape !== undefined) {
-      out += escapeFor(escape, inClass) ?? refuse(escape);
+      out += translateEscape(escape, inClass) ?? throwUnsupported(escape);
     } else if (inClass) {
-      if (/^\[[:.=]/.test(rest)) refuse('a named class');
-      const char = take(/^[^]/u) ?? '';
+      if (/^\[[:.=]/.test(rest)) throwUnsupported('a named class');
+      const char = consume(/^[^]/u) ?? '';
       if (char === ']') inClass = false;
       out += char === '[' ? '\\[' : char;
     } else {
-      const opening = take(/^\[\^?\]?/);
-      const repeat = take(/^\{\d+(,\d*)?\}/);
+      const opening = consume(/^\[\^?\]?/);
+      const repeat = consume(/^\{\d+(,\d*)?\}/);
       if (opening !== undefined) {
         inClass = true;
         // A bracket that closes right away is a member in Go, the end in JavaScript.
         out += opening.replace(']', '\\]');
       } else if (repeat !== undefined) {
-        if ((repeat.match(/\d+/g) ?? []).some((count) => Number(count) > 1000)) refuse(repeat);
+        if ((repeat.match(/\d+/g) ?? []).some((count) => Number(count) > 1000)) throwUnsupported(repeat);
         out += repeat;
       } else {
-        const char = take(/^(\(\?:|[^])/u) ?? '';
-        if (char === '(' && rest.startsWith('?')) refuse(`(${rest.slice(0, 2)}`);
+        const char = consume(/^(\(\?:|[^])/u) ?? '';
+        if (char === '(' && rest.startsWith('?')) throwUnsupported(`(${rest.slice(0, 2)}`);
         out += char === '.' ? '[^\\n]' : char;
       }
     }
   }
-  if (ignoreCase && /\\b/i.test(out)) refuse('\\b with (?i)');
+  if (ignoreCase && /\\b/i.test(out)) throwUnsupported('\\b with (?i)');
   try {
     return new RegExp(out, ignoreCase ? 'iu' : 'u');
   } catch {
-    return refuse('the syntax');
+    return throwUnsupported('the syntax');
   }
 }
 
 /** An escape of Go in JavaScript; undefined where it is refused. */
-function escapeFor(escape: string, inClass: boolean): string | undefined {
+function translateEscape(escape: string, inClass: boolean): string | undefined {
   const code = /^\\x\{?([0-9a-fA-F]+)/.exec(escape)?.[1];
   if (code !== undefined) return Number.parseInt(code, 16) > 0x10ffff ? undefined : `\\u{${code}}`;
   const char = escape.slice(1);
-  if (char in CONTROLS) return CONTROLS[char];
-  if (char in CLASSES) {
-    const members = CLASSES[char] ?? '';
+  if (char in CONTROL_ESCAPES) return CONTROL_ESCAPES[char];
+  if (char in CHARACTER_CLASSES) {
+    const members = CHARACTER_CLASSES[char] ?? '';
     if (!inClass) return `[${members}]`;
     return members.startsWith('^') ? undefined : members;
   }
@@ -80,7 +80,7 @@ function escapeFor(escape: string, inClass: boolean): string | undefined {
   return undefined;
 }
 
-const CONTROLS: Readonly<Record<string, string>> = {
+const CONTROL_ESCAPES: Readonly<Record<string, string>> = {
   a: '\\u{7}',
   f: '\\f',
   n: '\\n',
@@ -88,7 +88,7 @@ const CONTROLS: Readonly<Record<string, string>> = {
   t: '\\t',
   v: '\\v',
 };
-const CLASSES: Readonly<Record<string, string>> = {
+const CHARACTER_CLASSES: Readonly<Record<string, string>> = {
   d: '0-9',
   D: '^0-9',
   s: '\\t\\n\\f\\r ',

@@ -1,40 +1,46 @@
 import { isRecord, type JsonObject, recordAt } from '../json.ts';
-import { type FieldError, invalidValue } from './field-error.ts';
+import { type FieldError, invalidValueError } from './field-error.ts';
 
 /** Where a custom resource keeps its replicas: what it wants as the spec, what it has in the status. */
-export interface ScalePaths {
+export interface CrdScalePaths {
   readonly spec: string;
   readonly status: string;
 }
 
 /** Of a version of a definition; undefined where it has no subresource scale. */
-export function scalePathsOf(version: JsonObject): ScalePaths | undefined {
+export function getCrdScalePaths(version: JsonObject): CrdScalePaths | undefined {
   const scale = recordAt(version, 'subresources')['scale'];
   if (!isRecord(scale)) return undefined;
   return { spec: String(scale['specReplicasPath']), status: String(scale['statusReplicasPath']) };
 }
 
 /** What is wrong with the replicas at `path`, such as `.spec.replicas`. */
-export function scaleFaults(object: JsonObject, path: string): FieldError[] {
+export function validateScaleReplicas(object: JsonObject, path: string): FieldError[] {
   const steps = path.split('.').slice(1);
   let value: unknown = object;
   for (const [i, step] of steps.entries()) {
     const next: unknown = isRecord(value) ? value[step] : undefined;
     if (next === undefined || next === null) return [];
     const isLast = i === steps.length - 1;
-    if (!isLast && !isRecord(next)) return [inaccessible(path, next, 'map[string]interface{}')];
+    if (!isLast && !isRecord(next)) return [accessorError(path, next, 'map[string]interface{}')];
     value = next;
   }
-  if (typeof value !== 'number' || !Number.isInteger(value)) return [inaccessible(path, value, 'int64')];
-  if (value < 0) return [invalidValue(path, value, 'should be a non-negative integer')];
-  return value > LARGEST ? [invalidValue(path, value, `should be less than or equal to ${LARGEST}`)] : [];
+  if (typeof value !== 'number' || !Number.isInteger(value)) return [accessorError(path, value, 'int64')];
+  if (value < 0) return [invalidValueError(path, value, 'should be a non-negative integer')];
+  return value > MAX_REPLICAS
+    ? [invalidValueError(path, value, `should be less than or equal to ${MAX_REPLICAS}`)]
+    : [];
 }
 
-const LARGEST = 2 ** 31 - 1;
+const MAX_REPLICAS = 2 ** 31 - 1;
 
-function inaccessible(path: string, value: unknown, wanted: string): FieldError {
-  const shown = Array.isArray(value) ? `[${value.join(' ')}]` : String(value);
-  return invalidValue(path, 0, `${path} accessor error: ${shown} is of the type ${goType(value)}, expected ${wanted}`);
+function accessorError(path: string, value: unknown, expectedType: string): FieldError {
+  const formatted = Array.isArray(value) ? `[${value.join(' ')}]` : String(value);
+  return invalidValueError(
+    path,
+    0,
+    `${path} accessor error: ${formatted} is of the type ${goType(value)}, expected ${expectedType}`,
+  );
 }
 
 function goType(value: unknown): string {

@@ -1,37 +1,37 @@
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { isRecord, type JsonObject } from '../json.ts';
-import { Unreadable } from '../refusal.ts';
+import { DecodeError } from '../refusal.ts';
 import type { SchemaType } from '../schema/formats.ts';
 
 /** What a part of a built-in kind is made of. */
-export interface Shape {
+export interface BuiltInTypeShape {
   /** The type as the server names it: `int32`, `map[string]string`, `v1.PodSpec`. */
   readonly name: string;
   /** None where more than one sort of value may stand: quantities, times, ports by name or number. */
   readonly types: readonly SchemaType[];
-  readonly properties: ReadonlyMap<string, Shape>;
+  readonly properties: ReadonlyMap<string, BuiltInTypeShape>;
   /** Of a map with free keys. */
-  readonly values: Shape | undefined;
-  readonly items: Shape | undefined;
+  readonly values: BuiltInTypeShape | undefined;
+  readonly items: BuiltInTypeShape | undefined;
   /** Any field may stand there. */
-  readonly preserves: boolean;
+  readonly preservesUnknownFields: boolean;
   /** What a null stands for in a map or a list. */
-  readonly zero: unknown;
+  readonly zeroValue: unknown;
 }
 
 /** An object of a built-in kind as the server reads it: unknown fields and nulls are dropped. */
-export function readBuiltIn(
+export function decodeBuiltInObject(
   type: ResourceType,
   object: KubeObject,
   old: KubeObject | undefined,
-  shape: Shape,
-): { readonly object: KubeObject; readonly unknown: readonly string[] } {
-  const reader = new Reader(type);
-  return { object: reader.record(object, old, shape, '') as KubeObject, unknown: reader.unknown };
+  shape: BuiltInTypeShape,
+): { readonly object: KubeObject; readonly unknownFields: readonly string[] } {
+  const decoder = new Decoder(type);
+  return { object: decoder.decodeRecord(object, old, shape, '') as KubeObject, unknownFields: decoder.unknownFields };
 }
 
-class Reader {
-  readonly unknown: string[] = [];
+class Decoder {
+  readonly unknownFields: string[] = [];
   readonly #type: ResourceType;
 
   constructor(type: ResourceType) {
@@ -39,60 +39,61 @@ class Reader {
   }
 
   /** Shares with `value`, and takes what is the same in `old`, which was read before, as it is. */
-  record(value: JsonObject, old: unknown, shape: Shape, path: string): JsonObject {
+  decodeRecord(value: JsonObject, old: unknown, shape: BuiltInTypeShape, path: string): JsonObject {
     const before = isRecord(old) ? old : {};
     let changed: JsonObject | undefined;
     for (const key of Object.keys(value)) {
       const item = value[key];
-      const at = path === '' ? key : `${path}.${key}`;
+      const fieldPath = path === '' ? key : `${path}.${key}`;
       const inner = shape.properties.get(key) ?? shape.values;
-      if (inner === undefined && (shape.preserves || (path === '' && IDENTITY.has(key)))) continue;
+      if (inner === undefined && (shape.preservesUnknownFields || (path === '' && TYPE_META_FIELDS.has(key)))) continue;
       if (inner === undefined) {
-        this.unknown.push(at);
+        this.unknownFields.push(fieldPath);
         delete (changed ??= { ...value })[key];
       } else if (item === null && shape.values === undefined) {
         delete (changed ??= { ...value })[key];
       } else if (item !== before[key]) {
-        const where = shape.values === undefined ? `${local(shape.name)}.${at}` : '';
-        const read = item === null ? inner.zero : this.#value(item, before[key], inner, at, where);
-        if (read !== item) (changed ??= { ...value })[key] = read;
+        const goFieldPath = shape.values === undefined ? `${stripPackage(shape.name)}.${fieldPath}` : '';
+        const decoded =
+          item === null ? inner.zeroValue : this.#decodeValue(item, before[key], inner, fieldPath, goFieldPath);
+        if (decoded !== item) (changed ??= { ...value })[key] = decoded;
       }
     }
     return changed ?? value;
   }
 
-  #value(value: unknown, old: unknown, shape: Shape, path: string, where: string): unknown {
-    const [wanted] = shape.types;
-    if (wanted !== undefined && !isOfType(value, wanted, shape)) {
-      const field = where === '' ? `${this.#type.kind}.${path.slice(0, path.lastIndexOf('.'))}` : where;
-      const what = `json: cannot unmarshal ${sortOf(value)} into Go struct field ${field} of type ${shape.name}`;
-      throw new Unreadable(this.#type, what);
+  #decodeValue(value: unknown, old: unknown, shape: BuiltInTypeShape, path: string, goFieldPath: string): unknown {
+    const [expectedType] = shape.types;
+    if (expectedType !== undefined && !isOfType(value, expectedType, shape)) {
+      const field = goFieldPath === '' ? `${this.#type.kind}.${path.slice(0, path.lastIndexOf('.'))}` : goFieldPath;
+      const message = `json: cannot unmarshal ${goJsonTypeName(value)} into Go struct field ${field} of type ${shape.name}`;
+      throw new DecodeError(this.#type, message);
     }
-    if (shape.name === BYTES && typeof value === 'string') this.#checkBytes(value);
-    if (isRecord(value)) return this.record(value, old, shape, path);
+    if (shape.name === GO_BYTES_TYPE && typeof value === 'string') this.#checkBase64(value);
+    if (isRecord(value)) return this.decodeRecord(value, old, shape, path);
     const { items } = shape;
     if (!Array.isArray(value) || items === undefined) return value;
     const before: readonly unknown[] = Array.isArray(old) ? old : [];
-    const read = value.map((item: unknown, i) => {
-      if (item === null) return items.zero;
-      return item === before[i] ? item : this.#value(item, before[i], items, `${path}[${i}]`, where);
+    const decoded = value.map((item: unknown, i) => {
+      if (item === null) return items.zeroValue;
+      return item === before[i] ? item : this.#decodeValue(item, before[i], items, `${path}[${i}]`, goFieldPath);
     });
-    return read.every((item, i) => item === value[i]) ? value : read;
+    return decoded.every((item, i) => item === value[i]) ? value : decoded;
   }
 
-  #checkBytes(text: string): void {
-    const strange = text.search(/[^A-Za-z0-9+/=\n\r]/);
-    const at = strange >= 0 ? strange : text.length % 4 === 0 ? -1 : text.length;
-    if (at >= 0) throw new Unreadable(this.#type, `illegal base64 data at input byte ${at}`);
+  #checkBase64(text: string): void {
+    const invalidIndex = text.search(/[^A-Za-z0-9+/=\n\r]/);
+    const errorOffset = invalidIndex >= 0 ? invalidIndex : text.length % 4 === 0 ? -1 : text.length;
+    if (errorOffset >= 0) throw new DecodeError(this.#type, `illegal base64 data at input byte ${errorOffset}`);
   }
 }
 
 /** What is sent in base64. */
-const BYTES = '[]uint8';
-const IDENTITY = new Set(['apiVersion', 'kind']);
+const GO_BYTES_TYPE = '[]uint8';
+const TYPE_META_FIELDS = new Set(['apiVersion', 'kind']);
 
-function isOfType(value: unknown, wanted: SchemaType, { name }: Shape): boolean {
-  switch (wanted) {
+function isOfType(value: unknown, expectedType: SchemaType, { name }: BuiltInTypeShape): boolean {
+  switch (expectedType) {
     case 'object':
       return isRecord(value);
     case 'array':
@@ -102,12 +103,12 @@ function isOfType(value: unknown, wanted: SchemaType, { name }: Shape): boolean 
     case 'string':
     case 'number':
     case 'boolean':
-      return typeof value === wanted;
+      return typeof value === expectedType;
   }
 }
 
 /** As Go's decoder names what it found. */
-function sortOf(value: unknown): string {
+function goJsonTypeName(value: unknown): string {
   if (Array.isArray(value)) return 'array';
   if (typeof value === 'boolean') return 'bool';
   if (typeof value === 'number' && !Number.isInteger(value)) return `number ${value}`;
@@ -115,6 +116,6 @@ function sortOf(value: unknown): string {
 }
 
 /** Without the package. */
-function local(name: string): string {
+function stripPackage(name: string): string {
   return name.slice(name.lastIndexOf('.') + 1);
 }

@@ -2,18 +2,18 @@ import type { ResourceType } from '../../kube/object.ts';
 import { recordAt } from '../json.ts';
 
 /** What else than its plural a person may call a type by. */
-export interface Names {
+export interface ResourceTypeNames {
   readonly singular: string;
   readonly shortNames: readonly string[];
   readonly categories: readonly string[];
 }
 
-export function namesOf({ kind }: ResourceType): Names {
-  return { singular: kind.toLowerCase(), shortNames: SHORT[kind] ?? [], categories: CATEGORIES[kind] ?? [] };
+export function builtInTypeNames({ kind }: ResourceType): ResourceTypeNames {
+  return { singular: kind.toLowerCase(), shortNames: SHORT_NAMES[kind] ?? [], categories: CATEGORIES[kind] ?? [] };
 }
 
 /** From the definition's `spec.names`. */
-export function namesIn(definition: object): Names {
+export function crdTypeNames(definition: object): ResourceTypeNames {
   const names = recordAt(definition, 'spec', 'names');
   return {
     singular: String(names['singular'] ?? String(names['kind']).toLowerCase()),
@@ -22,7 +22,7 @@ export function namesIn(definition: object): Names {
   };
 }
 
-const SHORT: Readonly<Record<string, readonly string[]>> = {
+const SHORT_NAMES: Readonly<Record<string, readonly string[]>> = {
   ConfigMap: ['cm'],
   CronJob: ['cj'],
   CustomResourceDefinition: ['crd', 'crds'],
@@ -48,14 +48,14 @@ const SHORT: Readonly<Record<string, readonly string[]>> = {
   StorageClass: ['sc'],
 };
 
-const ALL = ['all'];
+const ALL_CATEGORY = ['all'];
 const CATEGORIES: Readonly<Record<string, readonly string[]>> = {
   CustomResourceDefinition: ['api-extensions'],
-  DaemonSet: ALL,
-  Deployment: ALL,
-  Job: ALL,
-  Pod: ALL,
-  ReplicaSet: ALL,
-  Service: ALL,
-  StatefulSet: ALL,
+  DaemonSet: ALL_CATEGORY,
+  Deployment: ALL_CATEGORY,
+  Job: ALL_CATEGORY,
+  Pod: ALL_CATEGORY,
+  ReplicaSet: ALL_CATEGORY,
+  Service: ALL_CATEGORY,
+  StatefulSet: ALL_CATEGORY,
 };

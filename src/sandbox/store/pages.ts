@@ -1,49 +1,56 @@
 import type { KubeList, ListOptions } from '../../kube/client.ts';
 import type { ResourceType } from '../../kube/object.ts';
-import { badRequest } from '../refusal.ts';
-import { selectorFor } from './selector.ts';
-import { keyOf, type Store } from './store.ts';
+import { badRequestError } from '../refusal.ts';
+import { parseListSelectors } from './selector.ts';
+import { objectStoreKey, type ObjectStore } from './store.ts';
 
-export interface PageOptions extends ListOptions {
+export interface ListPageOptions extends ListOptions {
   /** The list has to be as it was at this version. */
-  readonly exactly?: string;
+  readonly exactResourceVersion?: string;
 }
 
 /** One page of a list. Later pages show the objects as they were when the first was taken. */
-export function pageOf(store: Store, type: ResourceType, options: PageOptions): KubeList {
-  const selector = selectorFor(type.kind, options);
-  const from = options.continue === undefined || options.continue === '' ? undefined : decode(options.continue);
-  const version = from?.version ?? (options.exactly === undefined ? store.version : Number(options.exactly));
-  const isOld = from !== undefined || options.exactly !== undefined;
-  const all = isOld ? store.listAt(type, version, options.namespace) : store.list(type, options.namespace);
-  const after = from?.after;
-  const found = all.filter((object) => (after === undefined || keyOf(object) > after) && (selector?.(object) ?? true));
+export function listObjectsPage(store: ObjectStore, type: ResourceType, options: ListPageOptions): KubeList {
+  const selector = parseListSelectors(type.kind, options);
+  const cursor = options.continue === undefined || options.continue === '' ? undefined : decodeToken(options.continue);
+  const version =
+    cursor?.version ??
+    (options.exactResourceVersion === undefined ? store.version : Number(options.exactResourceVersion));
+  const isHistorical = cursor !== undefined || options.exactResourceVersion !== undefined;
+  const all = isHistorical ? store.listAt(type, version, options.namespace) : store.list(type, options.namespace);
+  const after = cursor?.after;
+  const matching = all.filter(
+    (object) => (after === undefined || objectStoreKey(object) > after) && (selector?.(object) ?? true),
+  );
   const limit = options.limit ?? 0;
-  const items = limit > 0 ? found.slice(0, limit) : found;
+  const items = limit > 0 ? matching.slice(0, limit) : matching;
   const last = items.at(-1);
   const metadata = { resourceVersion: String(version) };
-  if (last === undefined || items.length === found.length) return { metadata, items };
+  if (last === undefined || items.length === matching.length) return { metadata, items };
   // With a selector, the server does not know how many are left.
-  const remaining = selector === undefined ? { remainingItemCount: found.length - items.length } : {};
-  return { metadata: { ...metadata, continue: encode({ version, after: keyOf(last) }), ...remaining }, items };
+  const remaining = selector === undefined ? { remainingItemCount: matching.length - items.length } : {};
+  return {
+    metadata: { ...metadata, continue: encodeToken({ version, after: objectStoreKey(last) }), ...remaining },
+    items,
+  };
 }
 
-interface Position {
+interface ContinueToken {
   readonly version: number;
   readonly after: string;
 }
 
-function encode(position: Position): string {
-  return Buffer.from(JSON.stringify(position)).toString('base64url');
+function encodeToken(cursor: ContinueToken): string {
+  return Buffer.from(JSON.stringify(cursor)).toString('base64url');
 }
 
-function decode(token: string): Position {
+function decodeToken(token: string): ContinueToken {
   try {
-    return JSON.parse(Buffer.from(token, 'base64url').toString()) as Position;
+    return JSON.parse(Buffer.from(token, 'base64url').toString()) as ContinueToken;
   } catch {
     const [first = ''] = Buffer.from(token, 'base64').toString('latin1');
-    const shown = /[ -~]/.test(first) ? first : `\\u${first.charCodeAt(0).toString(16).padStart(4, '0')}`;
-    const why = `invalid character '${shown}' looking for beginning of value`;
-    throw badRequest(`invalid continue token: continue key is not valid: ${why}`);
+    const character = /[ -~]/.test(first) ? first : `\\u${first.charCodeAt(0).toString(16).padStart(4, '0')}`;
+    const detail = `invalid character '${character}' looking for beginning of value`;
+    throw badRequestError(`invalid continue token: continue key is not valid: ${detail}`);
   }
 }

@@ -1,79 +1,79 @@
-import { Builtin, type KubeObject, type ResourceType, resourceName } from '../../kube/object.ts';
-import { type Topology, topologyOf, topologyOfSchema } from '../apply/topology.ts';
+import { Builtin, type KubeObject, type ResourceType, qualifiedResourceName } from '../../kube/object.ts';
+import { type MergeTopology, builtInMergeTopology, mergeTopologyFromSchema } from '../apply/topology.ts';
 import { isRecord, type JsonObject, recordAt, recordsAt } from '../json.ts';
-import { notServed } from '../refusal.ts';
-import type { Shape } from './built-in.ts';
-import { type Names, namesIn, namesOf } from './names.ts';
+import { resourceNotServedError } from '../refusal.ts';
+import type { BuiltInTypeShape } from './built-in.ts';
+import { type ResourceTypeNames, crdTypeNames, builtInTypeNames } from './names.ts';
 
 /** What the API knows about a type it serves. */
-export interface Served {
+export interface ServedResourceType {
   readonly type: ResourceType;
   readonly custom: boolean;
   /** There is a status subresource: a plain write leaves the status alone. */
   readonly hasStatus: boolean;
   readonly hasGeneration: boolean;
   /** A PUT has to say which version it replaces. */
-  readonly needsVersion: boolean;
+  readonly requiresResourceVersion: boolean;
   /** A PUT makes what is not there. */
   readonly isCreatedByPut: boolean;
-  readonly topology: Topology;
-  readonly names: Names;
+  readonly topology: MergeTopology;
+  readonly names: ResourceTypeNames;
   /** What the server has for an object that sets nothing: parts that are always there, and so are never set. */
-  readonly blank: JsonObject;
+  readonly emptyObject: JsonObject;
   /** What a built-in kind is made of, where that is known: whoever serves HTTP tells it. */
-  readonly shape?: Shape;
+  readonly shape?: BuiltInTypeShape;
   /** The CustomResourceDefinition that adds the type. */
   readonly definition?: KubeObject;
   /** No older watch can begin: the type was not there. 0 for what is built in. */
-  readonly since: number;
+  readonly registeredAtVersion: number;
 }
 
 /** The types served: the built-in ones, and those that a CustomResourceDefinition adds. */
-export class Registry {
-  readonly #served = new Map<string, Served>();
+export class ResourceTypeRegistry {
+  readonly #served = new Map<string, ServedResourceType>();
   /** What `find` has found; forgotten when a definition changes. */
-  #byType = new WeakMap<ResourceType, Served>();
+  #byType = new WeakMap<ResourceType, ServedResourceType>();
 
   constructor() {
     for (const type of Object.values<ResourceType>(Builtin)) {
-      this.#served.set(resourceName(type), {
+      this.#served.set(qualifiedResourceName(type), {
         type,
         custom: false,
-        hasStatus: !WITHOUT_STATUS.has(type.kind),
-        hasGeneration: WITH_GENERATION.has(type.kind),
-        needsVersion: WITH_VERSION.has(type.kind),
-        isCreatedByPut: BY_PUT.has(type.kind),
-        topology: topologyOf(type),
-        names: namesOf(type),
-        since: 0,
-        blank: BLANK[`${type.kind}.${type.group}`] ?? {},
+        hasStatus: !KINDS_WITHOUT_STATUS.has(type.kind),
+        hasGeneration: KINDS_WITH_GENERATION.has(type.kind),
+        requiresResourceVersion: KINDS_REQUIRING_RESOURCE_VERSION.has(type.kind),
+        isCreatedByPut: KINDS_CREATED_BY_PUT.has(type.kind),
+        topology: builtInMergeTopology(type),
+        names: builtInTypeNames(type),
+        registeredAtVersion: 0,
+        emptyObject: EMPTY_OBJECTS[`${type.kind}.${type.group}`] ?? {},
       });
     }
   }
 
   /** `NotFound` for a type nobody serves. */
-  find(type: ResourceType): Served {
-    const known = this.#byType.get(type);
-    if (known !== undefined) return known;
-    const served = this.#served.get(resourceName(type));
+  find(type: ResourceType): ServedResourceType {
+    const cached = this.#byType.get(type);
+    if (cached !== undefined) return cached;
+    const served = this.#served.get(qualifiedResourceName(type));
     if (served === undefined || served.type.version !== type.version) {
-      throw notServed();
+      throw resourceNotServedError();
     }
     this.#byType.set(type, served);
     return served;
   }
 
   /** Everything that is served. */
-  all(): Served[] {
+  all(): ServedResourceType[] {
     return [...this.#served.values()];
   }
 
   /** From now on, objects of these built-in kinds are read as the real server reads them. */
-  learn(shapes: ReadonlyMap<ResourceType, Shape>): void {
+  setBuiltInShapes(shapes: ReadonlyMap<ResourceType, BuiltInTypeShape>): void {
     this.#byType = new WeakMap();
     for (const [type, shape] of shapes) {
       const served = this.find(type);
-      this.#served.set(resourceName(type), { ...served, shape });
+      this.#served.set(qualifiedResourceName(type), { ...served, shape });
     }
     this.#byType = new WeakMap();
   }
@@ -89,32 +89,32 @@ export class Registry {
 
   register(definition: KubeObject): void {
     this.#byType = new WeakMap();
-    const type = typeOf(definition);
+    const type = resourceTypeFromCrd(definition);
     const version = recordsAt(definition, 'spec', 'versions')[0];
-    const known = this.#served.get(resourceName(type));
-    this.#served.set(resourceName(type), {
+    const existing = this.#served.get(qualifiedResourceName(type));
+    this.#served.set(qualifiedResourceName(type), {
       type,
       custom: true,
       hasStatus: isRecord(recordAt(version, 'subresources')['status']),
       hasGeneration: true,
-      needsVersion: true,
+      requiresResourceVersion: true,
       isCreatedByPut: false,
-      blank: {},
-      topology: topologyOfSchema(recordAt(version, 'schema')['openAPIV3Schema']),
-      names: namesIn(definition),
+      emptyObject: {},
+      topology: mergeTopologyFromSchema(recordAt(version, 'schema')['openAPIV3Schema']),
+      names: crdTypeNames(definition),
       definition,
-      since: known?.since ?? Number(definition.metadata.resourceVersion ?? 0),
+      registeredAtVersion: existing?.registeredAtVersion ?? Number(definition.metadata.resourceVersion ?? 0),
     });
   }
 
   unregister(definition: KubeObject): void {
     this.#byType = new WeakMap();
-    this.#served.delete(resourceName(typeOf(definition)));
+    this.#served.delete(qualifiedResourceName(resourceTypeFromCrd(definition)));
   }
 }
 
 /** The type that a CustomResourceDefinition defines. */
-export function typeOf(definition: KubeObject): ResourceType {
+export function resourceTypeFromCrd(definition: KubeObject): ResourceType {
   const spec = recordAt(definition, 'spec');
   const names = recordAt(spec, 'names');
   return {
@@ -126,20 +126,20 @@ export function typeOf(definition: KubeObject): ResourceType {
   };
 }
 
-const POD: JsonObject = { containers: null };
-const TEMPLATE: JsonObject = { template: { metadata: {}, spec: POD } };
-const BLANK: Readonly<Record<string, JsonObject>> = {
+const EMPTY_POD_SPEC: JsonObject = { containers: null };
+const EMPTY_TEMPLATE: JsonObject = { template: { metadata: {}, spec: EMPTY_POD_SPEC } };
+const EMPTY_OBJECTS: Readonly<Record<string, JsonObject>> = {
   'Namespace.': { spec: {}, status: {} },
   'Service.': { spec: {}, status: { loadBalancer: {} } },
-  'Pod.': { spec: POD, status: {} },
+  'Pod.': { spec: EMPTY_POD_SPEC, status: {} },
   'PersistentVolumeClaim.': { spec: { resources: {} }, status: {} },
-  'Deployment.apps': { spec: { ...TEMPLATE, strategy: {} }, status: {} },
-  'ReplicaSet.apps': { spec: TEMPLATE, status: {} },
-  'StatefulSet.apps': { spec: { ...TEMPLATE, updateStrategy: {} }, status: {} },
-  'DaemonSet.apps': { spec: { ...TEMPLATE, updateStrategy: {} }, status: {} },
+  'Deployment.apps': { spec: { ...EMPTY_TEMPLATE, strategy: {} }, status: {} },
+  'ReplicaSet.apps': { spec: EMPTY_TEMPLATE, status: {} },
+  'StatefulSet.apps': { spec: { ...EMPTY_TEMPLATE, updateStrategy: {} }, status: {} },
+  'DaemonSet.apps': { spec: { ...EMPTY_TEMPLATE, updateStrategy: {} }, status: {} },
   'EndpointSlice.discovery.k8s.io': { endpoints: null, ports: null },
   'Node.': { spec: {}, status: {} },
-  'Job.batch': { spec: TEMPLATE, status: {} },
+  'Job.batch': { spec: EMPTY_TEMPLATE, status: {} },
   'PodDisruptionBudget.policy': { spec: {}, status: {} },
   'Ingress.networking.k8s.io': { spec: {}, status: { loadBalancer: {} } },
   'NetworkPolicy.networking.k8s.io': { spec: { podSelector: {} } },
@@ -147,9 +147,9 @@ const BLANK: Readonly<Record<string, JsonObject>> = {
   'CustomResourceDefinition.apiextensions.k8s.io': { spec: { names: {} }, status: {} },
 };
 
-const WITH_VERSION = new Set(['CustomResourceDefinition', 'Lease', 'PodDisruptionBudget']);
-const BY_PUT = new Set(['Event', 'Lease', 'Service']);
-const WITHOUT_STATUS = new Set([
+const KINDS_REQUIRING_RESOURCE_VERSION = new Set(['CustomResourceDefinition', 'Lease', 'PodDisruptionBudget']);
+const KINDS_CREATED_BY_PUT = new Set(['Event', 'Lease', 'Service']);
+const KINDS_WITHOUT_STATUS = new Set([
   'Secret',
   'ConfigMap',
   'ServiceAccount',
@@ -161,7 +161,7 @@ const WITHOUT_STATUS = new Set([
   'Role',
   'RoleBinding',
 ]);
-const WITH_GENERATION = new Set([
+const KINDS_WITH_GENERATION = new Set([
   'EndpointSlice',
   'Deployment',
   'StatefulSet',

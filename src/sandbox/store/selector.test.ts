@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { Builtin } from '../../kube/object.ts';
-import { object } from '../test-world.ts';
-import { selectorFor } from './selector.ts';
+import { buildObject } from '../test-world.ts';
+import { parseListSelectors } from './selector.ts';
 
-const api = object(Builtin.Pod, 'api', { metadata: { labels: { app: 'nova', tier: 'api' } } });
+const apiPod = buildObject(Builtin.Pod, 'api', { metadata: { labels: { app: 'nova', tier: 'api' } } });
 
 it.each([
   ['app=nova', true],
@@ -19,7 +19,7 @@ it.each([
   ['!tier', false],
   ['!zone', true],
 ])('label selector %s matches: %s', (labelSelector, matches) => {
-  expect(selectorFor('Secret', { labelSelector })?.(api)).toBe(matches);
+  expect(parseListSelectors('Secret', { labelSelector })?.(apiPod)).toBe(matches);
 });
 
 it.each([
@@ -28,12 +28,12 @@ it.each([
   ['metadata.name=api,metadata.namespace=default', true],
   ['metadata.namespace=other', false],
 ])('field selector %s matches: %s', (fieldSelector, matches) => {
-  expect(selectorFor('Secret', { fieldSelector })?.(api)).toBe(matches);
+  expect(parseListSelectors('Secret', { fieldSelector })?.(apiPod)).toBe(matches);
 });
 
 it('refuses what it cannot read, and fields it does not index', () => {
-  expect(() => selectorFor('Secret', { labelSelector: 'a=b=c' })).toThrow('unable to parse requirement');
-  expect(() => selectorFor('Secret', { fieldSelector: 'spec.nodeName=x' })).toThrow(
+  expect(() => parseListSelectors('Secret', { labelSelector: 'a=b=c' })).toThrow('unable to parse requirement');
+  expect(() => parseListSelectors('Secret', { fieldSelector: 'spec.nodeName=x' })).toThrow(
     'field label not supported: spec.nodeName',
   );
 });

@@ -1,24 +1,25 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { badRequest } from '../refusal.ts';
-import { fieldLabel, hasFieldLabel } from './field-labels.ts';
+import { badRequestError } from '../refusal.ts';
+import { getSelectableFieldValue, isSelectableField } from './field-labels.ts';
 
-export type Selector = (object: KubeObject) => boolean;
+export type ObjectPredicate = (object: KubeObject) => boolean;
 type Labels = Readonly<Record<string, string>>;
 
 /** Label and field selector of a list or watch as one predicate; undefined when everything matches. */
-export function selectorFor(
+export function parseListSelectors(
   kind: string,
   options: { labelSelector?: string; fieldSelector?: string },
-): Selector | undefined {
+): ObjectPredicate | undefined {
   const labels = parseLabelSelector(options.labelSelector ?? '');
   const fields = parseFieldSelector(kind, options.fieldSelector ?? '');
   if (labels.length === 0 && fields.length === 0) return undefined;
   return (object) =>
-    labels.every((holds) => holds(object.metadata.labels ?? NO_LABELS)) && fields.every((holds) => holds(object));
+    labels.every((matches) => matches(object.metadata.labels ?? NO_LABELS)) &&
+    fields.every((matches) => matches(object));
 }
 
 /** The `matchLabels` and `matchExpressions` of a workload's selector. */
-export function hasLabels(object: KubeObject, selector: unknown): boolean {
+export function matchesLabelSelector(object: KubeObject, selector: unknown): boolean {
   const { matchLabels, matchExpressions } = (selector ?? {}) as {
     matchLabels?: Labels;
     matchExpressions?: readonly { key: string; operator: string; values?: readonly string[] }[];
@@ -29,8 +30,8 @@ export function hasLabels(object: KubeObject, selector: unknown): boolean {
     const value = labels[key];
     if (operator === 'Exists') return value !== undefined;
     if (operator === 'DoesNotExist') return value === undefined;
-    const listed = value !== undefined && values.includes(value);
-    return operator === 'In' ? listed : !listed;
+    const isListed = value !== undefined && values.includes(value);
+    return operator === 'In' ? isListed : !isListed;
   });
 }
 
@@ -39,40 +40,41 @@ const NO_LABELS: Labels = {};
 function parseLabelSelector(text: string): ((labels: Labels) => boolean)[] {
   const tokens = [...text.matchAll(TOKEN)].map(([, token = '']) => token);
   const requirements: ((labels: Labels) => boolean)[] = [];
-  let at = 0;
-  const refuse = (why: string): never => {
-    throw badRequest(`unable to parse requirement: ${why}`);
+  let position = 0;
+  const fail = (detail: string): never => {
+    throw badRequestError(`unable to parse requirement: ${detail}`);
   };
-  const word = (): string => {
-    const found = tokens[at++] ?? '';
-    return isWord(found) ? found : refuse(`found '${found}', expected: identifier`);
+  const parseIdentifier = (): string => {
+    const token = tokens[position++] ?? '';
+    return isIdentifier(token) ? token : fail(`found '${token}', expected: identifier`);
   };
-  const list = (): Set<string> => {
-    if (tokens[at] !== '(') refuse(`found '${tokens[at] ?? ''}' expected: '('`);
+  const parseValueList = (): Set<string> => {
+    if (tokens[position] !== '(') fail(`found '${tokens[position] ?? ''}' expected: '('`);
     const values = new Set<string>();
-    for (at++; tokens[at] !== ')'; at++) {
-      const token = tokens[at];
-      if (token === undefined) return refuse("found '', expected: ',', ')' or identifier");
+    for (position++; tokens[position] !== ')'; position++) {
+      const token = tokens[position];
+      if (token === undefined) return fail("found '', expected: ',', ')' or identifier");
       if (token !== ',') values.add(token);
-      else if (tokens[at - 1] === '(' || tokens[at + 1] === ')' || tokens[at + 1] === ',') values.add('');
+      else if (tokens[position - 1] === '(' || tokens[position + 1] === ')' || tokens[position + 1] === ',')
+        values.add('');
     }
-    at++;
+    position++;
     return values;
   };
-  const requirement = (): ((labels: Labels) => boolean) => {
-    if (tokens[at] === '!') {
-      at++;
-      const key = word();
+  const parseRequirement = (): ((labels: Labels) => boolean) => {
+    if (tokens[position] === '!') {
+      position++;
+      const key = parseIdentifier();
       return (labels) => labels[key] === undefined;
     }
-    const key = word();
-    const operator = tokens[at];
+    const key = parseIdentifier();
+    const operator = tokens[position];
     if (operator === undefined || operator === ',') return (labels) => labels[key] !== undefined;
-    at++;
+    position++;
     switch (operator) {
       case 'in':
       case 'notin': {
-        const values = list();
+        const values = parseValueList();
         return operator === 'in'
           ? (labels) => labels[key] !== undefined && values.has(labels[key])
           : (labels) => labels[key] === undefined || !values.has(labels[key]);
@@ -80,14 +82,14 @@ function parseLabelSelector(text: string): ((labels: Labels) => boolean)[] {
       case '=':
       case '==':
       case '!=': {
-        const next = tokens[at];
-        const value = next === undefined || next === ',' ? '' : word();
+        const next = tokens[position];
+        const value = next === undefined || next === ',' ? '' : parseIdentifier();
         return operator === '!=' ? (labels) => labels[key] !== value : (labels) => labels[key] === value;
       }
       case '>':
       case '<': {
-        const bound = word();
-        if (!/^-?\d+$/.test(bound)) refuse(`for 'Gt', 'Lt' operators, the value must be an integer`);
+        const bound = parseIdentifier();
+        if (!/^-?\d+$/.test(bound)) fail(`for 'Gt', 'Lt' operators, the value must be an integer`);
         return (labels) => {
           const value = labels[key];
           if (value === undefined || !/^-?\d+$/.test(value)) return false;
@@ -95,44 +97,44 @@ function parseLabelSelector(text: string): ((labels: Labels) => boolean)[] {
         };
       }
       default:
-        return refuse(`found '${operator}', expected: in, notin, =, ==, !=, gt, lt`);
+        return fail(`found '${operator}', expected: in, notin, =, ==, !=, gt, lt`);
     }
   };
-  while (at < tokens.length) {
-    requirements.push(requirement());
-    if (at < tokens.length && tokens[at++] !== ',')
-      refuse(`found '${tokens[at - 1] ?? ''}', expected: ',' or 'end of string'`);
+  while (position < tokens.length) {
+    requirements.push(parseRequirement());
+    if (position < tokens.length && tokens[position++] !== ',')
+      fail(`found '${tokens[position - 1] ?? ''}', expected: ',' or 'end of string'`);
   }
   return requirements;
 }
 
 const TOKEN = /\s*(==|!=|[=!<>(),]|[^\s=!<>(),]+)\s*/g;
 
-function isWord(token: string): boolean {
+function isIdentifier(token: string): boolean {
   return token !== '' && !/^[=!<>(),]/.test(token);
 }
 
-function parseFieldSelector(kind: string, text: string): Selector[] {
-  return termsOf(text).map((term) => {
+function parseFieldSelector(kind: string, text: string): ObjectPredicate[] {
+  return splitTerms(text).map((term) => {
     const [, field, operator, value] = /^([\w.]+)(==|=|!=)(.*)$/.exec(term) ?? [];
-    if (field === undefined) throw badRequest(`invalid selector: '${text}'; can't understand '${term}'`);
+    if (field === undefined) throw badRequestError(`invalid selector: '${text}'; can't understand '${term}'`);
     const equals = operator !== '!=';
     if (field !== 'metadata.name' && field !== 'metadata.namespace') {
-      if (!hasFieldLabel(kind, field)) throw badRequest(unknownField(kind, field));
-      return (object) => (fieldLabel(object, field) === value) === equals;
+      if (!isSelectableField(kind, field)) throw badRequestError(unknownFieldMessage(kind, field));
+      return (object) => (getSelectableFieldValue(object, field) === value) === equals;
     }
     const part = field === 'metadata.name' ? 'name' : 'namespace';
     return (object) => ((object.metadata[part] ?? '') === value) === equals;
   });
 }
 
-function unknownField(kind: string, field: string): string {
-  if (!PLAIN_FIELDS.has(kind)) return `field label not supported: ${field}`;
+function unknownFieldMessage(kind: string, field: string): string {
+  if (!METADATA_ONLY_KINDS.has(kind)) return `field label not supported: ${field}`;
   return `"${field}" is not a known field selector: only "metadata.name", "metadata.namespace"`;
 }
 
 /** Kinds without fields of their own to select by, as the server words it for them. */
-const PLAIN_FIELDS = new Set([
+const METADATA_ONLY_KINDS = new Set([
   'ConfigMap',
   'DaemonSet',
   'Deployment',
@@ -146,7 +148,7 @@ const PLAIN_FIELDS = new Set([
 ]);
 
 /** Splits at commas outside parentheses. */
-function termsOf(text: string): string[] {
+function splitTerms(text: string): string[] {
   return text
     .split(/,(?![^(]*\))/)
     .map((term) => term.trim())

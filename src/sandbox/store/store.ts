@@ -1,6 +1,6 @@
-import { type KubeObject, type ResourceType, resourceName } from '../../kube/object.ts';
-import { freeze } from '../json.ts';
-import { expired } from '../refusal.ts';
+import { type KubeObject, type ResourceType, qualifiedResourceName } from '../../kube/object.ts';
+import { deepFreeze } from '../json.ts';
+import { resourceVersionExpiredError } from '../refusal.ts';
 
 /** One change. `previous` is absent for ADDED; a DELETED `object` is the last state with the version of the deletion. */
 export interface StoreEvent {
@@ -12,7 +12,7 @@ export interface StoreEvent {
 }
 
 /** Everything there was at one moment. */
-export interface StoreCopy {
+export interface StoreSnapshot {
   readonly version: number;
   readonly objects: readonly { readonly resource: ResourceType; readonly object: KubeObject }[];
 }
@@ -20,7 +20,7 @@ export interface StoreCopy {
 interface Table {
   readonly resource: ResourceType;
   readonly objects: Map<string, KubeObject>;
-  sorted: readonly string[] | undefined;
+  sortedKeys: readonly string[] | undefined;
   readonly uncontrolled: Map<string, Map<string, KubeObject>>;
   readonly listeners: Set<(event: StoreEvent) => void>;
 }
@@ -29,15 +29,15 @@ interface Table {
  * Objects by resource type under one growing version, with the last `historyLength` changes for watches.
  * What it holds is deep-frozen and handed out as it is. Listeners hear of a change at once, in order.
  */
-export class Store {
+export class ObjectStore {
   #version = 1;
-  #compacted = 0;
+  #compactedVersion = 0;
   readonly #history: StoreEvent[] = [];
   readonly #tables = new Map<string, Table>();
   /** The same, for those who keep the type at hand: joining names shows in profiles. */
   readonly #tablesByType = new WeakMap<ResourceType, Table>();
-  readonly #everyone = new Set<(event: StoreEvent) => void>();
-  readonly #putBack = new Set<() => void>();
+  readonly #globalListeners = new Set<(event: StoreEvent) => void>();
+  readonly #restoreListeners = new Set<() => void>();
   readonly #byUid = new Map<string, KubeObject>();
   readonly #byOwner = new Map<string, Map<string, KubeObject>>();
   readonly #byNamespace = new Map<string, Map<string, { resource: ResourceType; object: KubeObject }>>();
@@ -58,9 +58,9 @@ export class Store {
   /** Everything of a type, in the order of keys. */
   list(resource: ResourceType, namespace?: string): KubeObject[] {
     const table = this.#table(resource);
-    table.sorted ??= [...table.objects.keys()].sort();
+    table.sortedKeys ??= [...table.objects.keys()].sort();
     const found: KubeObject[] = [];
-    for (const key of table.sorted) {
+    for (const key of table.sortedKeys) {
       const object = table.objects.get(key);
       if (object !== undefined && (namespace === undefined || object.metadata.namespace === namespace)) {
         found.push(object);
@@ -71,11 +71,11 @@ export class Store {
 
   /** As `list` was at an earlier version. */
   listAt(resource: ResourceType, version: number, namespace?: string): KubeObject[] {
-    const objects = new Map(this.list(resource, namespace).map((object) => [keyOf(object), object]));
-    for (const event of this.since(version).reverse()) {
+    const objects = new Map(this.list(resource, namespace).map((object) => [objectStoreKey(object), object]));
+    for (const event of this.eventsSince(version).reverse()) {
       if (event.resource.plural !== resource.plural || event.resource.group !== resource.group) continue;
       if (namespace !== undefined && event.object.metadata.namespace !== namespace) continue;
-      const key = keyOf(event.object);
+      const key = objectStoreKey(event.object);
       if (event.previous === undefined) objects.delete(key);
       else objects.set(key, event.previous);
     }
@@ -83,9 +83,9 @@ export class Store {
   }
 
   /** The changes after `version`; `Expired` when they are no longer all known. */
-  since(version: number): StoreEvent[] {
-    if (version < this.#compacted) {
-      throw expired(version, this.#compacted);
+  eventsSince(version: number): StoreEvent[] {
+    if (version < this.#compactedVersion) {
+      throw resourceVersionExpiredError(version, this.#compactedVersion);
     }
     let first = this.#history.length;
     while (first > 0 && (this.#history[first - 1]?.version ?? 0) > version) first--;
@@ -107,22 +107,22 @@ export class Store {
     return found === undefined ? [] : [...found.values()];
   }
 
-  contents(namespace: string): { resource: ResourceType; object: KubeObject }[] {
+  listNamespace(namespace: string): { resource: ResourceType; object: KubeObject }[] {
     return [...(this.#byNamespace.get(namespace)?.values() ?? [])];
   }
 
   /** Adds or changes one object and returns it as stored, with its new version. */
   put(resource: ResourceType, object: KubeObject): KubeObject {
     const table = this.#table(resource);
-    const key = keyOf(object);
+    const key = objectStoreKey(object);
     const previous = table.objects.get(key);
-    const stored = this.#versioned(object);
+    const stored = this.#withNextVersion(object);
     table.objects.set(key, stored);
-    if (previous === undefined) table.sorted = undefined;
+    if (previous === undefined) table.sortedKeys = undefined;
     else this.#unindex(table, previous);
     this.#index(table, resource, stored);
     const version = this.#version;
-    this.#tell(
+    this.#publish(
       table,
       previous === undefined
         ? { version, type: 'ADDED', resource, object: stored }
@@ -132,16 +132,16 @@ export class Store {
   }
 
   /** Removes `previous`; `last` is the state that watches see go. */
-  remove(resource: ResourceType, previous: KubeObject, last = previous): void {
+  remove(resource: ResourceType, previous: KubeObject, finalState = previous): void {
     const table = this.#table(resource);
-    if (!table.objects.delete(keyOf(previous))) return;
-    table.sorted = undefined;
+    if (!table.objects.delete(objectStoreKey(previous))) return;
+    table.sortedKeys = undefined;
     this.#unindex(table, previous);
-    const object = this.#versioned(last);
-    this.#tell(table, { version: this.#version, type: 'DELETED', resource, object, previous });
+    const object = this.#withNextVersion(finalState);
+    this.#publish(table, { version: this.#version, type: 'DELETED', resource, object, previous });
   }
 
-  copy(): StoreCopy {
+  snapshot(): StoreSnapshot {
     const objects = [...this.#tables.values()].flatMap(({ resource, objects: all }) =>
       [...all.values()].map((object) => ({ resource, object })),
     );
@@ -152,71 +152,71 @@ export class Store {
    * As etcd does that is put back to a snapshot: all that came after the copy never was, and the next change has the
    * version after it. Nobody is told of a change; `onPutBack` is called, and the history is empty.
    */
-  putBack(copy: StoreCopy): void {
+  restoreSnapshot(snapshot: StoreSnapshot): void {
     for (const map of [this.#byUid, this.#byOwner, this.#byNamespace]) map.clear();
     for (const table of this.#tables.values()) {
       table.objects.clear();
       table.uncontrolled.clear();
-      table.sorted = undefined;
+      table.sortedKeys = undefined;
     }
-    for (const { resource, object } of copy.objects) {
+    for (const { resource, object } of snapshot.objects) {
       const table = this.#table(resource);
-      table.objects.set(keyOf(object), object);
+      table.objects.set(objectStoreKey(object), object);
       this.#index(table, resource, object);
     }
-    this.#version = copy.version;
+    this.#version = snapshot.version;
     this.compact();
-    for (const told of this.#putBack) told();
+    for (const listener of this.#restoreListeners) listener();
   }
 
   /** Tells every listener of all there is, as a list does whoever starts. */
-  tellAll(): void {
-    for (const { resource, object } of this.copy().objects) {
+  replayAllObjects(): void {
+    for (const { resource, object } of this.snapshot().objects) {
       const event: StoreEvent = { version: Number(object.metadata.resourceVersion), type: 'ADDED', resource, object };
-      for (const listener of [...this.#table(resource).listeners, ...this.#everyone]) listener(event);
+      for (const listener of [...this.#table(resource).listeners, ...this.#globalListeners]) listener(event);
     }
   }
 
-  onPutBack(told: () => void): () => void {
-    this.#putBack.add(told);
-    return () => this.#putBack.delete(told);
+  onSnapshotRestored(listener: () => void): () => void {
+    this.#restoreListeners.add(listener);
+    return () => this.#restoreListeners.delete(listener);
   }
 
   /** Forgets the history: a watch or a page of an older version is `Expired`. */
   compact(): void {
-    this.#compacted = this.#version;
+    this.#compactedVersion = this.#version;
     this.#history.length = 0;
   }
 
   /** Hears every change of a type, or of all types; the returned function ends it. */
   subscribe(resource: ResourceType | undefined, listener: (event: StoreEvent) => void): () => void {
-    const listeners = resource === undefined ? this.#everyone : this.#table(resource).listeners;
+    const listeners = resource === undefined ? this.#globalListeners : this.#table(resource).listeners;
     listeners.add(listener);
     return () => listeners.delete(listener);
   }
 
-  #versioned(object: KubeObject): KubeObject {
+  #withNextVersion(object: KubeObject): KubeObject {
     this.#version++;
-    return freeze({ ...object, metadata: { ...object.metadata, resourceVersion: String(this.#version) } });
+    return deepFreeze({ ...object, metadata: { ...object.metadata, resourceVersion: String(this.#version) } });
   }
 
-  #tell(table: Table, event: StoreEvent): void {
+  #publish(table: Table, event: StoreEvent): void {
     this.#history.push(event);
     if (this.#history.length >= this.#historyLength * 2) {
       const dropped = this.#history.splice(0, this.#history.length - this.#historyLength);
-      this.#compacted = dropped.at(-1)?.version ?? this.#compacted;
+      this.#compactedVersion = dropped.at(-1)?.version ?? this.#compactedVersion;
     }
     for (const listener of table.listeners) listener(event);
-    for (const listener of this.#everyone) listener(event);
+    for (const listener of this.#globalListeners) listener(event);
   }
 
   #table(resource: ResourceType): Table {
-    const known = this.#tablesByType.get(resource);
-    if (known !== undefined) return known;
-    const name = resourceName(resource);
+    const cached = this.#tablesByType.get(resource);
+    if (cached !== undefined) return cached;
+    const name = qualifiedResourceName(resource);
     let table = this.#tables.get(name);
     if (table === undefined) {
-      table = { resource, objects: new Map(), sorted: undefined, uncontrolled: new Map(), listeners: new Set() };
+      table = { resource, objects: new Map(), sortedKeys: undefined, uncontrolled: new Map(), listeners: new Set() };
       this.#tables.set(name, table);
     }
     this.#tablesByType.set(resource, table);
@@ -226,34 +226,34 @@ export class Store {
   #index(table: Table, resource: ResourceType, object: KubeObject): void {
     const { uid = '', namespace, ownerReferences = [] } = object.metadata;
     this.#byUid.set(uid, object);
-    for (const owner of ownerReferences) mapAt(this.#byOwner, owner.uid).set(uid, object);
+    for (const owner of ownerReferences) getOrCreateBucket(this.#byOwner, owner.uid).set(uid, object);
     if (!ownerReferences.some(({ controller }) => controller === true)) {
-      mapAt(table.uncontrolled, namespace ?? '').set(uid, object);
+      getOrCreateBucket(table.uncontrolled, namespace ?? '').set(uid, object);
     }
-    if (namespace !== undefined) mapAt(this.#byNamespace, namespace).set(uid, { resource, object });
+    if (namespace !== undefined) getOrCreateBucket(this.#byNamespace, namespace).set(uid, { resource, object });
   }
 
   #unindex(table: Table, object: KubeObject): void {
     const { uid = '', namespace, ownerReferences = [] } = object.metadata;
     this.#byUid.delete(uid);
-    for (const owner of ownerReferences) dropAt(this.#byOwner, owner.uid, uid);
-    dropAt(table.uncontrolled, namespace ?? '', uid);
-    if (namespace !== undefined) dropAt(this.#byNamespace, namespace, uid);
+    for (const owner of ownerReferences) removeFromBucket(this.#byOwner, owner.uid, uid);
+    removeFromBucket(table.uncontrolled, namespace ?? '', uid);
+    if (namespace !== undefined) removeFromBucket(this.#byNamespace, namespace, uid);
   }
 }
 
 /** `namespace/name`, or `/name` for what is cluster-scoped. */
-export function keyOf(object: KubeObject): string {
+export function objectStoreKey(object: KubeObject): string {
   return `${object.metadata.namespace ?? ''}/${object.metadata.name}`;
 }
 
-function mapAt<T>(index: Map<string, Map<string, T>>, key: string): Map<string, T> {
+function getOrCreateBucket<T>(index: Map<string, Map<string, T>>, key: string): Map<string, T> {
   let found = index.get(key);
   if (found === undefined) index.set(key, (found = new Map()));
   return found;
 }
 
-function dropAt<T>(index: Map<string, Map<string, T>>, key: string, member: string): void {
+function removeFromBucket<T>(index: Map<string, Map<string, T>>, key: string, member: string): void {
   const found = index.get(key);
   found?.delete(member);
   if (found?.size === 0) index.delete(key);

@@ -1,39 +1,39 @@
 import { randomBytes } from 'node:crypto';
 import type { Request } from 'express';
 import type { HttpKubeClient } from '../../runtime/client/client.ts';
-import type { Pages } from '../../runtime/main.ts';
+import type { WebUiOptions } from '../../runtime/main.ts';
 import { systemClock } from '../../runtime/system.ts';
-import { diagramFolder } from '../diagrams.ts';
-import { mountWeb } from '../web.ts';
-import { dryRunBy, tokenOf, type DryRun } from './access.ts';
-import { clusterAccess } from './cluster-access.ts';
+import { findDiagramDirectory } from '../diagrams.ts';
+import { mountWebUiAndApi } from '../web.ts';
+import { createDryRunPatch, getBearerToken, type DryRunPatch } from './access.ts';
+import { createClusterAuthenticator } from './cluster-access.ts';
 
 /** With the token of the request, and nothing of the operator's own. */
-export function asWhoAsks(client: HttpKubeClient): (request: Request) => DryRun {
+export function dryRunAsRequestUser(client: HttpKubeClient): (request: Request) => DryRunPatch {
   return (request) =>
-    async (...asked) => {
-      const theirs = client.as(tokenOf(request) ?? '');
+    async (...args) => {
+      const userClient = client.withToken(getBearerToken(request) ?? '');
       try {
-        return await dryRunBy(theirs)(...asked);
+        return await createDryRunPatch(userClient)(...args);
       } finally {
-        await theirs.close();
+        await userClient.close();
       }
     };
 }
 
 /** The pages of an operator in a cluster: for those whom the API server knows, as far as they may list the resources. */
-export function pagesInCluster(at: { readonly host: string; readonly port: number }): Pages {
+export function createInClusterWebUi(at: { readonly host: string; readonly port: number }): WebUiOptions {
   return {
-    at,
+    address: at,
     mount: (app, view, client) =>
-      mountWeb(app, {
+      mountWebUiAndApi(app, {
         view,
         clock: systemClock,
-        access: clusterAccess({ client, clock: systemClock, view }),
-        dryRunFor: asWhoAsks(client),
-        signsIn: true,
+        authenticate: createClusterAuthenticator({ client, clock: systemClock, view }),
+        dryRunFor: dryRunAsRequestUser(client),
+        requiresSignIn: true,
         epoch: randomBytes(6).toString('hex'),
-        folder: diagramFolder(),
+        folder: findDiagramDirectory(),
       }),
   };
 }

@@ -2,12 +2,12 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { kinds } from '../../machines/index.ts';
-import { servePages, type HttpServer } from '../../runtime/serving/http.ts';
+import { startWebServer, type HttpServer } from '../../runtime/serving/http.ts';
 import type { OperatorView } from '../../runtime/serving/view.ts';
 import { systemClock } from '../../runtime/system.ts';
-import { Problem } from '../api/problem.ts';
-import { mountWeb } from '../web.ts';
-import { everything, tokenOf } from './access.ts';
+import { HttpProblemError } from '../api/problem.ts';
+import { mountWebUiAndApi } from '../web.ts';
+import { allowAllAuthorizer, getBearerToken } from './access.ts';
 
 let server: HttpServer;
 let close: () => void;
@@ -19,22 +19,22 @@ beforeEach(async () => {
   clock = new VirtualClock();
   isExpired = false;
   const view = { kinds, all: () => [], subscribe: () => () => {}, now: () => 0 } as unknown as OperatorView;
-  server = await servePages({
+  server = await startWebServer({
     clock: systemClock,
     port: 0,
     mount: (app) => {
       const folder = join(import.meta.dirname, '..', '..', '..', 'visualizations');
-      ({ close } = mountWeb(app, {
+      ({ close } = mountWebUiAndApi(app, {
         view,
         clock,
         epoch: 'e',
         folder,
         dryRunFor: () => () => Promise.reject(new Error('nothing is tried here')),
-        signsIn: true,
-        access: (request) =>
-          tokenOf(request) === 'good' && !isExpired
-            ? Promise.resolve(everything)
-            : Promise.reject(new Problem(401, 'Who are you?', 'nobody knows')),
+        requiresSignIn: true,
+        authenticate: (request) =>
+          getBearerToken(request) === 'good' && !isExpired
+            ? Promise.resolve(allowAllAuthorizer)
+            : Promise.reject(new HttpProblemError(401, 'Who are you?', 'nobody knows')),
       }));
     },
   });
@@ -55,18 +55,18 @@ async function post(path: string, body: string, headers: Record<string, string> 
 }
 
 /** The cookie that signing in gives, as the browser sends it again. */
-async function signedIn(headers: Record<string, string> = {}): Promise<string> {
-  const answer = await post('/sign-in', 'token=good', headers);
-  return (answer.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
+async function signIn(headers: Record<string, string> = {}): Promise<string> {
+  const response = await post('/sign-in', 'token=good', headers);
+  return (response.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
 }
 
 async function get(path: string, cookie: string) {
-  const answer = await fetch(server.url + path, { headers: { Cookie: cookie }, redirect: 'manual' });
-  return { status: answer.status, text: await answer.text(), headers: answer.headers };
+  const response = await fetch(server.url + path, { headers: { Cookie: cookie }, redirect: 'manual' });
+  return { status: response.status, text: await response.text(), headers: response.headers };
 }
 
 /** The class of the paragraph in which a page reports an error. */
-const failure = 'class="message failed"';
+const errorClass = 'class="message failed"';
 
 describe('signing in', () => {
   it('is asked of who opens a page, and said to who asks the API', async () => {
@@ -78,9 +78,9 @@ describe('signing in', () => {
   });
 
   it('gives a cookie that no script reads and no other site sends; with it, and with a header, one is let in', async () => {
-    const answer = await post('/sign-in', 'token=good');
-    expect([answer.status, answer.headers.get('location')]).toEqual([303, '/']);
-    const cookie = answer.headers.get('set-cookie') ?? '';
+    const response = await post('/sign-in', 'token=good');
+    expect([response.status, response.headers.get('location')]).toEqual([303, '/']);
+    const cookie = response.headers.get('set-cookie') ?? '';
     expect(cookie).toMatch(/HttpOnly/);
     expect(cookie).toMatch(/SameSite=Strict/);
     const [pair = ''] = cookie.split(';');
@@ -92,46 +92,46 @@ describe('signing in', () => {
 
   it.each([
     ['token=bad', {}, 401, 'nobody knows'],
-    ['token=', {}, 400, failure],
-    ['token=a%0d%0aSet-Cookie:x', {}, 400, failure],
+    ['token=', {}, 400, errorClass],
+    ['token=a%0d%0aSet-Cookie:x', {}, 400, errorClass],
     ['token=good', { Origin: 'http://elsewhere.example' }, 403, '<!doctype html>'],
-  ])('refuses %s with %j', async (body, headers, status, said) => {
-    const answer = await post('/sign-in', body, headers);
-    expect([answer.status, answer.headers.get('set-cookie')]).toEqual([status, null]);
-    expect(await answer.text()).toContain(said);
+  ])('refuses %s with %j', async (body, headers, status, expectedText) => {
+    const response = await post('/sign-in', body, headers);
+    expect([response.status, response.headers.get('set-cookie')]).toEqual([status, null]);
+    expect(await response.text()).toContain(expectedText);
   });
 
   it('gives the browser no token, which it would send to whatever listens on another port of the host', async () => {
-    const answer = await post('/sign-in', 'token=good');
-    const cookie = answer.headers.get('set-cookie') ?? '';
+    const response = await post('/sign-in', 'token=good');
+    const cookie = response.headers.get('set-cookie') ?? '';
     expect(cookie).not.toContain('good');
     expect(cookie).toMatch(new RegExp(`^openstack-operator-session${server.port}=[\\w-]{43}; Max-Age=28800;`));
     expect((await get('/', 'openstack-operator-token=good')).status).toBe(303);
   });
 
   it.each([
-    { what: 'after eight hours', happens: () => clock.advance(8 * 3_600_000) },
-    { what: 'with its token', happens: () => void (isExpired = true) },
-  ])('is asked again $what, and the page says why', async ({ happens }) => {
-    const cookie = await signedIn();
+    { what: 'after eight hours', expire: () => clock.advance(8 * 3_600_000) },
+    { what: 'with its token', expire: () => void (isExpired = true) },
+  ])('is asked again $what, and the page says why', async ({ expire }) => {
+    const cookie = await signIn();
     expect((await get('/', cookie)).status).toBe(200);
-    expect((await get('/sign-in', cookie)).text).not.toContain(failure);
-    await happens();
+    expect((await get('/sign-in', cookie)).text).not.toContain(errorClass);
+    await expire();
     expect((await get('/', cookie)).status).toBe(303);
-    expect((await get('/sign-in', cookie)).text).toContain(failure);
+    expect((await get('/sign-in', cookie)).text).toContain(errorClass);
   });
 
   it('more often than ten times ends the oldest session of that user', async () => {
     const cookies: string[] = [];
-    for (let time = 0; time < 11; time += 1) cookies.push(await signedIn());
+    for (let attempt = 0; attempt < 11; attempt += 1) cookies.push(await signIn());
     const statuses = await Promise.all(cookies.map(async (cookie) => (await get('/', cookie)).status));
     expect(statuses).toEqual([303, ...Array.from({ length: 10 }, () => 200)]);
   });
 
   it('ends by signing out, whoever has kept the cookie', async () => {
-    const cookie = await signedIn();
-    const answer = await post('/sign-out', '', { Cookie: cookie });
-    expect(answer.headers.get('set-cookie')).toMatch(
+    const cookie = await signIn();
+    const response = await post('/sign-out', '', { Cookie: cookie });
+    expect(response.headers.get('set-cookie')).toMatch(
       /^openstack-operator-session\d+=; Path=\/; Expires=Thu, 01 Jan 1970/,
     );
     expect((await get('/', cookie)).status).toBe(303);

@@ -1,41 +1,41 @@
 import { describe, expect, it } from 'vitest';
-import { everything, type Reader } from './access.ts';
-import { Turns } from './turns.ts';
+import { allowAllAuthorizer, type Authorizer } from './access.ts';
+import { ConcurrencyLimiter } from './turns.ts';
 
-const reader = (name: string): Reader => ({ ...everything, name });
+const user = (name: string): Authorizer => ({ ...allowAllAuthorizer, name });
 
 /** Questions that are answered when told to; which ones have begun. */
-function given() {
-  const turns = new Turns();
-  const begun: string[] = [];
-  const ends = new Map<string, () => void>();
-  const ask = (who: Reader, what: string): Promise<string> =>
-    turns.take(who, async () => {
-      begun.push(what);
-      await new Promise<void>((resolve) => ends.set(what, resolve));
-      return what;
+function createLimiterFixture() {
+  const limiter = new ConcurrencyLimiter();
+  const started: string[] = [];
+  const resolvers = new Map<string, () => void>();
+  const submit = (authorizer: Authorizer, id: string): Promise<string> =>
+    limiter.run(authorizer, async () => {
+      started.push(id);
+      await new Promise<void>((resolve) => resolvers.set(id, resolve));
+      return id;
     });
-  return { ask, begun, end: (what: string) => ends.get(what)?.() };
+  return { submit, started, finish: (id: string) => resolvers.get(id)?.() };
 }
 
 describe('questions of one reader', () => {
   it('are answered two at a time, in order, and do not keep those of another waiting', async () => {
-    const { ask, begun, end } = given();
-    const [first] = ['a1', 'a2', 'a3', 'a4'].map((what) => ask(reader('a'), what));
-    void ask(reader('b'), 'b1');
-    expect(begun).toEqual(['a1', 'a2', 'b1']);
-    end('a1');
+    const { submit, started, finish } = createLimiterFixture();
+    const [first] = ['a1', 'a2', 'a3', 'a4'].map((id) => submit(user('a'), id));
+    void submit(user('b'), 'b1');
+    expect(started).toEqual(['a1', 'a2', 'b1']);
+    finish('a1');
     expect(await first).toBe('a1');
-    expect(begun).toEqual(['a1', 'a2', 'b1', 'a3']);
+    expect(started).toEqual(['a1', 'a2', 'b1', 'a3']);
   });
 
   it('are refused where ten wait, and taken again when there is room, also after one that failed', async () => {
-    const turns = new Turns();
+    const limiter = new ConcurrencyLimiter();
     const { promise, reject } = Promise.withResolvers<void>();
-    const all = Array.from({ length: 12 }, () => turns.take(reader('a'), () => promise));
-    await expect(turns.take(reader('a'), () => 'more')).rejects.toMatchObject({ status: 429 });
+    const all = Array.from({ length: 12 }, () => limiter.run(user('a'), () => promise));
+    await expect(limiter.run(user('a'), () => 'more')).rejects.toMatchObject({ status: 429 });
     reject(new Error('it failed'));
     expect(new Set((await Promise.allSettled(all)).map(({ status }) => status))).toEqual(new Set(['rejected']));
-    expect(await turns.take(reader('a'), () => 'more')).toBe('more');
+    expect(await limiter.run(user('a'), () => 'more')).toBe('more');
   });
 });

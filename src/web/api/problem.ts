@@ -1,7 +1,7 @@
 import type { Response } from 'express';
 
 /** An answer that says what is wrong and what to do: RFC 9457. */
-export class Problem extends Error {
+export class HttpProblemError extends Error {
   readonly status: number;
   readonly title: string;
 
@@ -12,7 +12,7 @@ export class Problem extends Error {
   }
 }
 
-export function sendProblem(response: Response, { status, title, message }: Problem): void {
+export function sendProblemDetails(response: Response, { status, title, message }: HttpProblemError): void {
   response
     .status(status)
     .set('Cache-Control', 'no-store')

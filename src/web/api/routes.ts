@@ -1,57 +1,77 @@
 import { json, type Express, type NextFunction, type Request, type Response } from 'express';
 import { z } from 'zod';
-import { hiddenFrom, type Reader } from '../access/access.ts';
-import { Child, childOf } from '../children.ts';
-import { childrenOf, instanceIn, machineIn, signalOf, summaries, type WebContext } from '../context.ts';
-import { Dependencies, dependenciesOf } from '../dependencies.ts';
-import { mermaidOf } from '../diagram/mermaid.ts';
-import { renderSvg, type Overlay } from '../diagram/svg.ts';
-import { Told, toldIn } from '../events.ts';
-import { Filter, page } from '../instances.ts';
-import { countsOf, countsOverlay, coverageOverlay, historyOf, liveOverlay } from '../overlay.ts';
-import { sendText } from '../send.ts';
-import { BadQuestion, predict, Prediction, Question } from '../whatif.ts';
-import { Why, waysOf, whyOf } from '../why.ts';
-import { openApi } from './openapi.ts';
-import { Problem, sendProblem } from './problem.ts';
-import type { Asked, Route } from './route.ts';
-import { hidden, History, Instance, List, Machine } from './schemas.ts';
+import { findForbiddenKinds, type Authorizer } from '../access/access.ts';
+import { ChildSummary, summarizeChild } from '../children.ts';
+import {
+  listVisibleChildren,
+  requireVisibleResource,
+  requireStateMachine,
+  abortSignalForRequest,
+  listVisibleSummaries,
+  type WebContext,
+} from '../context.ts';
+import { DependencyGraph, buildDependencyGraph } from '../dependencies.ts';
+import { renderMermaid } from '../diagram/mermaid.ts';
+import { renderSvg, type DiagramOverlay } from '../diagram/svg.ts';
+import { EventSummary, summarizeEvents } from '../events.ts';
+import { ResourceFilter, paginateSummaries } from '../instances.ts';
+import {
+  countResourcesByState,
+  buildStateCountOverlay,
+  buildCoverageOverlay,
+  getTransitionHistory,
+  buildResourceOverlay,
+} from '../overlay.ts';
+import { sendTextResponse } from '../send.ts';
+import { InvalidPreviewError, previewChange, ChangePreview, PreviewRequest } from '../whatif.ts';
+import { ResourceDiagnosis, diagnoseTransitions, diagnoseResource } from '../why.ts';
+import { buildOpenApiDocument } from './openapi.ts';
+import { HttpProblemError, sendProblemDetails } from './problem.ts';
+import type { ApiRequest, ApiRoute } from './route.ts';
+import {
+  hiddenKindsSchema,
+  TransitionHistoryResponse,
+  ResourceResponse,
+  ResourceListResponse,
+  StateMachineResponse,
+} from './schemas.ts';
 
-const ListQuery = Filter.extend({
+const ListQuery = ResourceFilter.extend({
   limit: z.coerce.number().int().min(1).max(10_000).default(100),
   continue: z.string().optional(),
 });
-const overlay = z.strictObject({ overlay: z.enum(['none', 'counts', 'coverage']).default('none') });
-const picture = ['image/svg+xml', 'text/plain', 'application/json'];
+const OverlayQuery = z.strictObject({ overlay: z.enum(['none', 'counts', 'coverage']).default('none') });
+const diagramMediaTypes = ['image/svg+xml', 'text/plain', 'application/json'];
 
-export const routes: readonly Route[] = [
+export const apiRoutes: readonly ApiRoute[] = [
   {
     method: 'get',
     path: '/statemachines',
-    about: 'List the state machines, with the number of resources in each state.',
-    isOfCaches: true,
-    answers: z.object({ items: z.array(Machine) }),
-    run: ({ context, reader }) => ({
-      items: context.view.kinds.map(({ declaration: { kind } }) => machineAnswer(context, reader, kind)),
+    description: 'List the state machines, with the number of resources in each state.',
+    readsOnlyCache: true,
+    responseSchema: z.object({ items: z.array(StateMachineResponse) }),
+    handle: ({ context, authorizer }) => ({
+      items: context.view.kinds.map(({ declaration: { kind } }) => describeStateMachine(context, authorizer, kind)),
     }),
   },
   {
     method: 'get',
     path: '/statemachines/{kind}',
-    about: 'Get the state machine of a kind.',
-    isOfCaches: true,
-    answers: Machine,
-    run: ({ context, reader, params }) => machineAnswer(context, reader, params['kind'] ?? ''),
+    description: 'Get the state machine of a kind.',
+    readsOnlyCache: true,
+    responseSchema: StateMachineResponse,
+    handle: ({ context, authorizer, params }) => describeStateMachine(context, authorizer, params['kind'] ?? ''),
   },
   {
     method: 'get',
     path: '/statemachines/{kind}/definitions/{hash}',
-    about: 'Get the states, transitions and diagram layout of a state machine. The response for a hash never changes.',
-    answers: z.unknown(),
-    run: ({ context, params, response }) => {
-      const { geometry } = machineIn(context, params['kind'] ?? '');
+    description:
+      'Get the states, transitions and diagram layout of a state machine. The response for a hash never changes.',
+    responseSchema: z.unknown(),
+    handle: ({ context, params, response }) => {
+      const { geometry } = requireStateMachine(context, params['kind'] ?? '');
       if (geometry.hash !== params['hash'])
-        throw new Problem(
+        throw new HttpProblemError(
           404,
           'Definition not found',
           `The hash of the current ${geometry.id} state machine is ${geometry.hash}.`,
@@ -63,23 +83,25 @@ export const routes: readonly Route[] = [
   {
     method: 'get',
     path: '/statemachines/{kind}/diagram.{format}',
-    about: 'Get the diagram of a state machine as svg, mmd (Mermaid) or json (layout data).',
-    query: overlay,
-    answers: picture,
-    run: ({ context, reader, params, query, response }) => {
-      const { kind, geometry } = machineIn(context, params['kind'] ?? '');
-      const { overlay: wanted } = query as z.infer<typeof overlay>;
-      const walked = context.coverage.get(geometry.id);
-      const covered = walked === undefined ? {} : coverageOverlay(geometry, walked);
+    description: 'Get the diagram of a state machine as svg, mmd (Mermaid) or json (layout data).',
+    query: OverlayQuery,
+    responseSchema: diagramMediaTypes,
+    handle: ({ context, authorizer, params, query, response }) => {
+      const { kind, geometry } = requireStateMachine(context, params['kind'] ?? '');
+      const { overlay: overlayName } = query as z.infer<typeof OverlayQuery>;
+      const testCoverage = context.coverage.get(geometry.id);
+      const covered = testCoverage === undefined ? {} : buildCoverageOverlay(geometry, testCoverage);
       const counts = () =>
-        countsOverlay(
-          countsOf(context.view, kind, geometry, (cr) => reader.sees(cr.kind, cr.metadata.namespace ?? '')),
+        buildStateCountOverlay(
+          countResourcesByState(context.view, kind, geometry, (cr) =>
+            authorizer.canView(cr.kind, cr.metadata.namespace ?? ''),
+          ),
         );
-      sendPicture(
+      sendDiagram(
         response,
         params['format'],
         geometry,
-        wanted === 'counts' ? counts() : wanted === 'coverage' ? covered : {},
+        overlayName === 'counts' ? counts() : overlayName === 'coverage' ? covered : {},
         [],
       );
     },
@@ -87,15 +109,15 @@ export const routes: readonly Route[] = [
   {
     method: 'get',
     path: '/resources',
-    about: 'List resources, sorted by kind, namespace and name.',
-    isOfCaches: true,
+    description: 'List resources, sorted by kind, namespace and name.',
+    readsOnlyCache: true,
     query: ListQuery,
-    answers: List,
-    run: ({ context, reader, query }) => {
+    responseSchema: ResourceListResponse,
+    handle: ({ context, authorizer, query }) => {
       const { limit, continue: token, ...filter } = query as z.infer<typeof ListQuery>;
-      const found = summaries(context, reader, filter);
+      const found = listVisibleSummaries(context, authorizer, filter);
       const after = token === undefined ? undefined : Buffer.from(token, 'base64url').toString();
-      const { items, next, remaining } = page(found, limit, after);
+      const { items, next, remaining } = paginateSummaries(found, limit, after);
       return {
         items,
         metadata: {
@@ -107,7 +129,7 @@ export const routes: readonly Route[] = [
       };
     },
   },
-  instance('', 'Get the status summary and conditions of a resource.', Instance, ({ cr, summary }) => {
+  resourceRoute('', 'Get the status summary and conditions of a resource.', ResourceResponse, ({ cr, summary }) => {
     const { conditions } = (cr['status'] ?? {}) as { conditions?: unknown };
     const value = summary.state
       .split('.')
@@ -118,86 +140,101 @@ export const routes: readonly Route[] = [
       snapshot: { value, status: 'active', context: {} },
     };
   }),
-  instance(
+  resourceRoute(
     '/why',
     'Explain the current state of a resource: each outgoing transition, its guards, and the values that they read.',
-    Why,
-    async ({ kind, cr }, asked) =>
-      whyOf(
-        asked.context.view,
-        asked.reader,
+    ResourceDiagnosis,
+    async ({ kind, cr }, apiRequest) =>
+      diagnoseResource(
+        apiRequest.context.view,
+        apiRequest.authorizer,
         kind,
         cr,
-        await asked.context.view.look(kind, cr, signalOf(asked.request)),
+        await apiRequest.context.view.evaluate(kind, cr, abortSignalForRequest(apiRequest.request)),
       ),
   ),
-  instance(
+  resourceRoute(
     '/history',
     'List the recent transitions of a resource and their causes, oldest first.',
-    History,
+    TransitionHistoryResponse,
     ({ cr }) => ({
-      items: historyOf(cr),
+      items: getTransitionHistory(cr),
     }),
   ),
-  instance(
+  resourceRoute(
     '/children',
     'List the objects that a resource owns.',
-    z.object({ items: z.array(Child), hidden }),
-    async ({ kind, cr }, { context, reader }) => {
-      const children = await childrenOf(context, reader, kind, cr);
-      return { items: children.shown.map((child) => childOf(child, context.view.kinds)), hidden: children.hidden };
+    z.object({ items: z.array(ChildSummary), hidden: hiddenKindsSchema }),
+    async ({ kind, cr }, { context, authorizer }) => {
+      const children = await listVisibleChildren(context, authorizer, kind, cr);
+      return {
+        items: children.shown.map((child) => summarizeChild(child, context.view.kinds)),
+        hidden: children.hidden,
+      };
     },
   ),
-  instance(
+  resourceRoute(
     '/events',
     'List the Events of a resource and of the objects that it owns, newest first.',
-    z.object({ items: z.array(Told), hidden }),
-    async ({ kind, cr }, { context, reader, request }) => {
-      const kinds = await hiddenFrom(reader, ['Event'], cr.metadata.namespace ?? '');
-      const events = kinds.length > 0 ? [] : await context.view.events(kind, cr, signalOf(request));
-      return { items: toldIn(events), hidden: kinds };
+    z.object({ items: z.array(EventSummary), hidden: hiddenKindsSchema }),
+    async ({ kind, cr }, { context, authorizer, request }) => {
+      const kinds = await findForbiddenKinds(authorizer, ['Event'], cr.metadata.namespace ?? '');
+      const events = kinds.length > 0 ? [] : await context.view.events(kind, cr, abortSignalForRequest(request));
+      return { items: summarizeEvents(events), hidden: kinds };
     },
   ),
-  instance(
+  resourceRoute(
     '/graph.{format}',
     'Get the state diagram of a resource, with the current state highlighted, as svg, mmd (Mermaid) or json.',
-    picture,
-    async ({ kind, cr, summary, geometry }, asked) => {
-      const look = await asked.context.view.look(kind, cr, signalOf(asked.request));
-      const overlay = liveOverlay(geometry, summary, waysOf(kind, look), historyOf(cr));
-      sendPicture(asked.response, asked.params['format'], geometry, overlay, [summary.state]);
+    diagramMediaTypes,
+    async ({ kind, cr, summary, geometry }, apiRequest) => {
+      const evaluation = await apiRequest.context.view.evaluate(kind, cr, abortSignalForRequest(apiRequest.request));
+      const overlay = buildResourceOverlay(
+        geometry,
+        summary,
+        diagnoseTransitions(kind, evaluation),
+        getTransitionHistory(cr),
+      );
+      sendDiagram(apiRequest.response, apiRequest.params['format'], geometry, overlay, [summary.state]);
     },
   ),
   {
-    ...instance(
+    ...resourceRoute(
       '/whatif',
       'Preview the effect of a spec change or of assumed step results. The cluster is not modified.',
-      Prediction,
-      ({ kind, cr }, { context, reader, body, request }) =>
-        predict({ view: context.view, reader, dryRun: context.dryRunFor(request) }, kind, cr, body, signalOf(request)),
+      ChangePreview,
+      ({ kind, cr }, { context, authorizer, body, request }) =>
+        previewChange(
+          { view: context.view, authorizer, dryRun: context.dryRunFor(request) },
+          kind,
+          cr,
+          body,
+          abortSignalForRequest(request),
+        ),
     ),
     method: 'post',
-    body: Question,
+    body: PreviewRequest,
   },
   {
     method: 'get',
     path: '/dependencies',
-    about: 'Get the dependency graph of the resources, including which dependencies are blocking.',
+    description: 'Get the dependency graph of the resources, including which dependencies are blocking.',
     query: z.strictObject({ namespace: z.string().optional() }),
-    answers: Dependencies,
-    run: ({ context, reader, query }) => dependenciesOf(context, reader, (query as { namespace?: string }).namespace),
+    responseSchema: DependencyGraph,
+    handle: ({ context, authorizer, query }) =>
+      buildDependencyGraph(context, authorizer, (query as { namespace?: string }).namespace),
   },
   {
     method: 'get',
     path: '/stream',
-    about:
+    description:
       'Stream server-sent events: `resource` for each change, and `reset` when the client must list the resources again.',
-    query: Filter.extend({ name: z.string().optional() }),
-    answers: ['text/event-stream'],
-    run: ({ context, reader, query, request, response }) => {
-      const isOpen = context.stream.open(response, reader, query, request.get('Last-Event-ID'));
+    query: ResourceFilter.extend({ name: z.string().optional() }),
+    responseSchema: ['text/event-stream'],
+    handle: ({ context, authorizer, query, request, response }) => {
+      const isOpen = context.stream.open(response, authorizer, query, request.get('Last-Event-ID'));
       if (!isOpen)
-        throw new Problem(
+        throw new HttpProblemError(
           503,
           'Too many streams',
           'The limit of open event streams is reached. Close a web UI tab and try again.',
@@ -206,14 +243,20 @@ export const routes: readonly Route[] = [
   },
 ];
 
-function machineAnswer(context: WebContext, reader: Reader, name: string): z.infer<typeof Machine> {
-  const { kind, geometry } = machineIn(context, name);
-  const counts = countsOf(context.view, kind, geometry, (cr) => reader.sees(cr.kind, cr.metadata.namespace ?? ''));
-  const walked = context.coverage.get(geometry.id);
-  const coverage = walked && {
-    transitions: walked.arrows,
-    byClusterChange: walked.byFacts.length,
-    byStatusRestore: walked.restored.length,
+function describeStateMachine(
+  context: WebContext,
+  authorizer: Authorizer,
+  name: string,
+): z.infer<typeof StateMachineResponse> {
+  const { kind, geometry } = requireStateMachine(context, name);
+  const counts = countResourcesByState(context.view, kind, geometry, (cr) =>
+    authorizer.canView(cr.kind, cr.metadata.namespace ?? ''),
+  );
+  const testCoverage = context.coverage.get(geometry.id);
+  const coverage = testCoverage && {
+    transitions: testCoverage.arrows,
+    byClusterChange: testCoverage.byFacts.length,
+    byStatusRestore: testCoverage.restored.length,
   };
   const { id, version, hash } = geometry;
   return {
@@ -226,30 +269,33 @@ function machineAnswer(context: WebContext, reader: Reader, name: string): z.inf
   };
 }
 
-function instance(
+function resourceRoute(
   path: string,
-  about: string,
-  answers: Route['answers'],
-  run: (found: ReturnType<typeof instanceIn>, asked: Asked) => unknown,
-): Route {
+  description: string,
+  responseSchema: ApiRoute['responseSchema'],
+  handle: (found: ReturnType<typeof requireVisibleResource>, apiRequest: ApiRequest) => unknown,
+): ApiRoute {
   return {
     method: 'get',
     path: `/resources/{kind}/{namespace}/{name}${path}`,
-    about,
-    answers,
-    run: (asked) => {
-      const { kind = '', namespace = '', name = '' } = asked.params;
-      return run(instanceIn(asked.context, asked.reader, { kind, namespace, name }), asked);
+    description,
+    responseSchema,
+    handle: (apiRequest) => {
+      const { kind = '', namespace = '', name = '' } = apiRequest.params;
+      return handle(
+        requireVisibleResource(apiRequest.context, apiRequest.authorizer, { kind, namespace, name }),
+        apiRequest,
+      );
     },
   };
 }
 
-function sendPicture(
+function sendDiagram(
   response: Response,
   format: string | undefined,
   geometry: Parameters<typeof renderSvg>[0],
-  overlay: Overlay,
-  marked: readonly string[],
+  overlay: DiagramOverlay,
+  highlightedStates: readonly string[],
 ): void {
   switch (format) {
     case 'svg':
@@ -257,35 +303,35 @@ function sendPicture(
       response
         .set('Content-Security-Policy', "default-src 'none'; style-src 'unsafe-inline'")
         .type('image/svg+xml')
-        .send(renderSvg(geometry, { ...overlay, isAlone: true }));
+        .send(renderSvg(geometry, { ...overlay, isStandalone: true }));
       return;
     case 'mmd':
-      response.type('text/plain').send(mermaidOf(geometry, marked));
+      response.type('text/plain').send(renderMermaid(geometry, highlightedStates));
       return;
     case 'json':
       response.json({ ...geometry, overlay });
       return;
     case undefined:
     default:
-      throw new Problem(404, 'Unsupported format', 'The diagram format must be svg, mmd or json.');
+      throw new HttpProblemError(404, 'Unsupported format', 'The diagram format must be svg, mmd or json.');
   }
 }
 
 const prefix = '/api/v1';
 
 /** Mounts the API. Whatever comes in is checked; whatever goes wrong is a problem that says so. */
-export function mountApi(app: Express, context: WebContext): void {
-  const document = openApi(prefix, routes);
+export function mountHttpApi(app: Express, context: WebContext): void {
+  const document = buildOpenApiDocument(prefix, apiRoutes);
   app.get(`${prefix}/openapi.json`, (_request, response) => void response.json(document));
-  for (const route of routes) {
+  for (const route of apiRoutes) {
     const path = `${prefix}${route.path.replaceAll(/\{(\w+)\}/g, ':$1')}`;
     app[route.method](path, async (request: Request, response: Response) => {
-      const reader = await context.access(request);
-      await context.turns.take(reader, () => answer(route, context, reader, request, response));
+      const authorizer = await context.authenticate(request);
+      await context.limiter.run(authorizer, () => handleRoute(route, context, authorizer, request, response));
     });
   }
   app.use(prefix, (request: Request) => {
-    throw new Problem(
+    throw new HttpProblemError(
       404,
       'Not found',
       `The path ${request.originalUrl.split('?')[0]} does not exist. See ${prefix}/openapi.json for the available paths.`,
@@ -293,31 +339,33 @@ export function mountApi(app: Express, context: WebContext): void {
   });
   app.use(prefix, (error: unknown, _request: Request, response: Response, next: NextFunction) => {
     if (response.headersSent) next(error);
-    else sendProblem(response, problemOf(error));
+    else sendProblemDetails(response, toHttpProblem(error));
   });
 }
 
-async function answer(
-  route: Route,
+async function handleRoute(
+  route: ApiRoute,
   context: WebContext,
-  reader: Reader,
+  authorizer: Authorizer,
   request: Request,
   response: Response,
 ): Promise<void> {
-  const query = checked(route.query ?? z.strictObject({}), request.query, 'query');
+  const query = validateInput(route.query ?? z.strictObject({}), request.query, 'query');
   const body =
-    route.body === undefined ? undefined : checked(route.body, await bodyOf(request, response), 'request body');
+    route.body === undefined
+      ? undefined
+      : validateInput(route.body, await readJsonBody(request, response), 'request body');
   const params = request.params as Record<string, string>;
   // What is read of the caches alone changes with the stream; anything else may at any time.
-  if (route.isOfCaches === true) {
+  if (route.readsOnlyCache === true) {
     response.set('Cache-Control', 'private, no-cache').set('ETag', `W/"${context.stream.version}"`);
     // Another reader sees other things.
     response.vary('Cookie').vary('Authorization');
     if (request.fresh) return void response.status(304).end();
   }
-  const result = await route.run({
+  const result = await route.handle({
     context,
-    reader,
+    authorizer,
     params,
     query: query as never,
     body: body as never,
@@ -326,33 +374,37 @@ async function answer(
   });
   if (response.headersSent) return;
   if (!response.hasHeader('Cache-Control')) response.set('Cache-Control', 'no-store');
-  await sendText(request, response, 'json', JSON.stringify(result));
+  await sendTextResponse(request, response, 'json', JSON.stringify(result));
 }
 
 const readJson = json({ limit: '64kb' });
 
 /** Read only when it is known who asks. */
-async function bodyOf(request: Request, response: Response): Promise<unknown> {
+async function readJsonBody(request: Request, response: Response): Promise<unknown> {
   await new Promise<void>((resolve, reject) =>
     readJson(request, response, (error?: unknown) => (error === undefined ? resolve() : reject(error as Error))),
   );
   return request.body ?? {};
 }
 
-function checked(schema: z.ZodObject, value: unknown, where: string): unknown {
+function validateInput(schema: z.ZodObject, value: unknown, inputName: string): unknown {
   const result = schema.safeParse(value);
   if (result.success) return result.data;
   const issues = result.error.issues.map(({ path, message }) =>
     [path.join('.'), message].filter((part) => part !== '').join(': '),
   );
-  throw new Problem(400, 'Bad request', `Invalid ${where}: ${issues.join('; ')}`);
+  throw new HttpProblemError(400, 'Bad request', `Invalid ${inputName}: ${issues.join('; ')}`);
 }
 
 /** Our own words for what we know; nothing of the inside for what we do not. */
-export function problemOf(error: unknown): Problem {
-  if (error instanceof Problem) return error;
-  if (error instanceof BadQuestion) return new Problem(422, 'Preview failed', error.message);
+export function toHttpProblem(error: unknown): HttpProblemError {
+  if (error instanceof HttpProblemError) return error;
+  if (error instanceof InvalidPreviewError) return new HttpProblemError(422, 'Preview failed', error.message);
   const { status, message } = error as { status?: unknown; message?: unknown };
-  if (typeof status === 'number' && status < 500) return new Problem(status, 'Bad request', String(message));
-  return new Problem(500, 'Internal server error', 'The request failed. Check the operator log for the cause.');
+  if (typeof status === 'number' && status < 500) return new HttpProblemError(status, 'Bad request', String(message));
+  return new HttpProblemError(
+    500,
+    'Internal server error',
+    'The request failed. Check the operator log for the cause.',
+  );
 }

@@ -1,8 +1,8 @@
 /** Response schemas of the HTTP API. */
 import { z } from 'zod';
-import { Summary } from '../instances.ts';
+import { ResourceSummary } from '../instances.ts';
 
-export const Machine = z.object({
+export const StateMachineResponse = z.object({
   kind: z.string(),
   version: z.int(),
   hash: z.string().describe('Hash of the states and transitions'),
@@ -17,13 +17,13 @@ export const Machine = z.object({
     .describe('Transition coverage of the model-based tests'),
   counts: z.record(z.string(), z.int()).describe('Number of resources in each state'),
 });
-export const History = z.object({
+export const TransitionHistoryResponse = z.object({
   items: z.array(z.object({ at: z.string(), from: z.string(), to: z.string(), why: z.string() })),
 });
-export const hidden = z
+export const hiddenKindsSchema = z
   .array(z.string())
   .describe('Kinds that are omitted because you do not have permission to list them in this namespace');
-export const Instance = Summary.extend({
+export const ResourceResponse = ResourceSummary.extend({
   conditions: z.array(
     z.object({
       type: z.string(),
@@ -38,8 +38,8 @@ export const Instance = Summary.extend({
     .object({ value: z.unknown(), status: z.string(), context: z.object({}) })
     .describe('Current state as an XState snapshot'),
 });
-export const List = z.object({
-  items: z.array(Summary),
+export const ResourceListResponse = z.object({
+  items: z.array(ResourceSummary),
   metadata: z.object({
     resourceVersion: z.string(),
     total: z.int(),

@@ -1,61 +1,61 @@
-import type { Summary } from '../instances.ts';
-import { lasting } from '../lasting.ts';
-import { rowOf } from '../pages/row.ts';
-import { morph, selected } from './morph.ts';
+import type { ResourceSummary } from '../instances.ts';
+import { formatDuration } from '../lasting.ts';
+import { renderResourceRow } from '../pages/row.ts';
+import { morphElement, getSelectedBlocks } from './morph.ts';
 
 /** What makes a page live. Everything can be read without it. */
 
-const live = document.querySelector('#live');
-const stale = document.querySelector('#stale');
+const liveIndicator = document.querySelector('#live');
+const staleBanner = document.querySelector('#stale');
 
-follow();
-keepTime();
-chooseTheme();
-listenToKeys();
-offersPictures();
+subscribeToChanges();
+startTimeUpdates();
+setUpThemeToggle();
+setUpKeyboardShortcuts();
+setUpPngDownload();
 
 /** Changes come by the stream: a row of a list at once, all else by reading the page anew, once for many changes. */
-function follow(): void {
+function subscribeToChanges(): void {
   const { follows } = document.body.dataset;
   if (follows === undefined) return;
   let source: EventSource | undefined;
-  let heard = Date.now();
-  const open = (): void => {
+  let lastEventAt = Date.now();
+  const connect = (): void => {
     source = new EventSource(`/api/v1/stream${follows}`);
     source.addEventListener('open', () => {
-      heard = Date.now();
+      lastEventAt = Date.now();
       document.body.classList.remove('stale');
-      if (live !== null) live.textContent = '● Live';
+      if (liveIndicator !== null) liveIndicator.textContent = '● Live';
     });
     source.addEventListener('resource', ({ data }: MessageEvent<string>) => {
-      heard = Date.now();
-      const { key, summary } = JSON.parse(data) as { key: string; summary?: Summary };
+      lastEventAt = Date.now();
+      const { key, summary } = JSON.parse(data) as { key: string; summary?: ResourceSummary };
       // A row that is there is right at once; what else its change means for the page can wait a little.
-      if (summary !== undefined && changeRow(key, summary)) refresh(2_000);
-      else refresh(0);
+      if (summary !== undefined && updateRow(key, summary)) scheduleRefresh(2_000);
+      else scheduleRefresh(0);
     });
     source.addEventListener('reset', () => {
-      heard = Date.now();
-      refresh(0);
+      lastEventAt = Date.now();
+      scheduleRefresh(0);
     });
     source.addEventListener('error', () => {
       document.body.classList.add('stale');
-      if (live !== null) live.textContent = '○ Disconnected';
+      if (liveIndicator !== null) liveIndicator.textContent = '○ Disconnected';
       // A server that answers with an error ends it for good; one that is away is asked again by the browser.
-      if (source?.readyState === EventSource.CLOSED) setTimeout(open, 2000);
+      if (source?.readyState === EventSource.CLOSED) setTimeout(connect, 2000);
     });
   };
-  open();
+  connect();
   setInterval(() => {
-    const seconds = Math.round((Date.now() - heard) / 1000);
-    if (stale !== null && document.body.classList.contains('stale'))
-      stale.textContent = `The connection to the operator was lost. This page was last updated ${seconds} s ago. Reconnecting…`;
+    const seconds = Math.round((Date.now() - lastEventAt) / 1000);
+    if (staleBanner !== null && document.body.classList.contains('stale'))
+      staleBanner.textContent = `The connection to the operator was lost. This page was last updated ${seconds} s ago. Reconnecting…`;
   }, 1000);
   // What was held back for a selection is told when that is gone.
   let wasSelecting = false;
   document.addEventListener('selectionchange', () => {
-    const isSelecting = selected().length > 0;
-    if (wasSelecting && !isSelecting) refresh(0);
+    const isSelecting = getSelectedBlocks().length > 0;
+    if (wasSelecting && !isSelecting) scheduleRefresh(0);
     wasSelecting = isSelecting;
   });
   // A hidden page gives its connection back: a browser has six for a server.
@@ -63,76 +63,77 @@ function follow(): void {
     if (document.hidden) {
       source?.close();
       source = undefined;
-    } else if (source === undefined) open();
+    } else if (source === undefined) connect();
   });
 }
 
 /** False: it is not on this page. */
-function changeRow(key: string, summary: Summary): boolean {
+function updateRow(key: string, summary: ResourceSummary): boolean {
   const row = document.querySelector(`tr[data-key="${CSS.escape(key)}"]`);
   if (row === null) return false;
-  morph(row, rowOf(summary).text);
-  tellTimes();
+  morphElement(row, renderResourceRow(summary).text);
+  updateTimeElements();
   return true;
 }
 
 /** When the page is to be read anew. */
-let due = Number.POSITIVE_INFINITY;
+let refreshDueAt = Number.POSITIVE_INFINITY;
 let timer: ReturnType<typeof setTimeout> | undefined;
-let isReading = false;
-let rested = 0;
+let isRefreshing = false;
+let earliestRefreshAt = 0;
 
 /** Reads the page anew after so long at the latest, and at most four times a second. */
-function refresh(withinMs: number): void {
-  due = Math.min(due, Math.max(Date.now() + withinMs, rested));
-  if (isReading) return;
+function scheduleRefresh(withinMs: number): void {
+  refreshDueAt = Math.min(refreshDueAt, Math.max(Date.now() + withinMs, earliestRefreshAt));
+  if (isRefreshing) return;
   clearTimeout(timer);
   timer = setTimeout(
     () => {
-      due = Number.POSITIVE_INFINITY;
-      isReading = true;
-      read()
+      refreshDueAt = Number.POSITIVE_INFINITY;
+      isRefreshing = true;
+      refreshPage()
         .catch((error: unknown) => console.error('Failed to refresh the page', error))
         .finally(() => {
-          isReading = false;
-          rested = Date.now() + 250;
-          if (due < Number.POSITIVE_INFINITY) refresh(Math.max(0, due - Date.now()));
+          isRefreshing = false;
+          earliestRefreshAt = Date.now() + 250;
+          if (refreshDueAt < Number.POSITIVE_INFINITY) scheduleRefresh(Math.max(0, refreshDueAt - Date.now()));
         });
     },
-    Math.max(0, due - Date.now()),
+    Math.max(0, refreshDueAt - Date.now()),
   );
 }
 
-async function read(): Promise<void> {
+async function refreshPage(): Promise<void> {
   const response = await fetch(location.href, { headers: { Accept: 'text/html' } });
   const text = await response.text();
   const next = new DOMParser().parseFromString(text, 'text/html').querySelector('main');
   const main = document.querySelector('main');
   if (next === null || main === null) return;
   const before = document.querySelector('#message')?.textContent;
-  morph(main, next);
-  tellTimes();
+  morphElement(main, next);
+  updateTimeElements();
   const after = document.querySelector('#message')?.textContent;
-  if (live !== null && after !== undefined && after !== before) live.textContent = `● ${after ?? ''}`.slice(0, 120);
+  if (liveIndicator !== null && after !== undefined && after !== before)
+    liveIndicator.textContent = `● ${after ?? ''}`.slice(0, 120);
 }
 
-function keepTime(): void {
-  tellTimes();
-  setInterval(tellTimes, 1000);
+function startTimeUpdates(): void {
+  updateTimeElements();
+  setInterval(updateTimeElements, 1000);
 }
 
-function tellTimes(): void {
+function updateTimeElements(): void {
   const today = new Date().toDateString();
   for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-clock]')) {
-    const at = new Date(time.dateTime);
-    const day = at.toDateString() === today ? {} : ({ day: 'numeric', month: 'short' } as const);
-    setText(time, at.toLocaleString('en-GB', { ...day, hour: '2-digit', minute: '2-digit' }));
+    const date = new Date(time.dateTime);
+    const day = date.toDateString() === today ? {} : ({ day: 'numeric', month: 'short' } as const);
+    setText(time, date.toLocaleString('en-GB', { ...day, hour: '2-digit', minute: '2-digit' }));
   }
   for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-lasts]'))
-    setText(time, lasting(Date.now() - Date.parse(time.dateTime)));
+    setText(time, formatDuration(Date.now() - Date.parse(time.dateTime)));
   for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-until]')) {
-    const left = Date.parse(time.dateTime) - Date.now();
-    setText(time, left > 0 ? `in ${lasting(left)}` : 'now');
+    const remainingMs = Date.parse(time.dateTime) - Date.now();
+    setText(time, remainingMs > 0 ? `in ${formatDuration(remainingMs)}` : 'now');
   }
 }
 
@@ -140,7 +141,7 @@ function setText(element: Element, text: string): void {
   if (element.textContent !== text) element.textContent = text;
 }
 
-function chooseTheme(): void {
+function setUpThemeToggle(): void {
   const button = document.querySelector<HTMLButtonElement>('#theme');
   if (button === null) return;
   const root = document.documentElement;
@@ -148,27 +149,29 @@ function chooseTheme(): void {
     root.dataset['theme'] === undefined
       ? matchMedia('(prefers-color-scheme: dark)').matches
       : root.dataset['theme'] === 'dark';
-  const show = (): void => {
+  const updateButton = (): void => {
     button.textContent = isDark() ? 'Light' : 'Dark';
     button.hidden = false;
   };
-  const kept = localStorage.getItem('theme');
-  if (kept !== null) root.dataset['theme'] = kept;
-  show();
+  const savedTheme = localStorage.getItem('theme');
+  if (savedTheme !== null) root.dataset['theme'] = savedTheme;
+  updateButton();
   button.addEventListener('click', () => {
     root.dataset['theme'] = isDark() ? 'light' : 'dark';
     localStorage.setItem('theme', root.dataset['theme']);
-    show();
+    updateButton();
   });
 }
 
-function listenToKeys(): void {
+function setUpKeyboardShortcuts(): void {
   document.addEventListener('keydown', (event) => {
-    const at = document.activeElement;
+    const focused = document.activeElement;
     const isField =
-      at instanceof HTMLInputElement || at instanceof HTMLTextAreaElement || at instanceof HTMLSelectElement;
+      focused instanceof HTMLInputElement ||
+      focused instanceof HTMLTextAreaElement ||
+      focused instanceof HTMLSelectElement;
     if (event.ctrlKey || event.metaKey || event.altKey) return;
-    if (event.key === 'Escape' && at instanceof HTMLElement) at.blur();
+    if (event.key === 'Escape' && focused instanceof HTMLElement) focused.blur();
     if (isField) return;
     if (event.key === '/') {
       event.preventDefault();
@@ -176,44 +179,44 @@ function listenToKeys(): void {
       if (search === null) location.href = '/resources';
       else search.focus();
     } else if (event.key === '?') location.href = '/help';
-    else if (event.key.startsWith('Arrow') && at?.closest('.diagram') !== null) moveIn(event);
+    else if (event.key.startsWith('Arrow') && focused?.closest('.diagram') !== null) moveDiagramFocus(event);
   });
 }
 
 /** To the nearest state in the direction of the key. */
-function moveIn(event: KeyboardEvent): void {
-  const at = document.activeElement?.closest('[data-state]');
+function moveDiagramFocus(event: KeyboardEvent): void {
+  const current = document.activeElement?.closest('[data-state]');
   const states = [...document.querySelectorAll<SVGElement>('.diagram [data-state]')];
-  if (at === null || at === undefined) {
+  if (current === null || current === undefined) {
     states[0]?.focus();
     return;
   }
   event.preventDefault();
-  const middle = (element: Element): [number, number] => {
+  const centerOf = (element: Element): [number, number] => {
     const { left, top, width, height } = element.getBoundingClientRect();
     return [left + width / 2, top + height / 2];
   };
-  const [x, y] = middle(at);
-  const isAcross = event.key === 'ArrowLeft' || event.key === 'ArrowRight';
+  const [x, y] = centerOf(current);
+  const isHorizontal = event.key === 'ArrowLeft' || event.key === 'ArrowRight';
   const sign = event.key === 'ArrowRight' || event.key === 'ArrowDown' ? 1 : -1;
   const distances = states.flatMap((state) => {
-    const [otherX, otherY] = middle(state);
-    const [along, aside] = isAcross ? [otherX - x, otherY - y] : [otherY - y, otherX - x];
-    return along * sign > 4 ? [{ state, far: Math.abs(along) + 2 * Math.abs(aside) }] : [];
+    const [otherX, otherY] = centerOf(state);
+    const [along, across] = isHorizontal ? [otherX - x, otherY - y] : [otherY - y, otherX - x];
+    return along * sign > 4 ? [{ state, distance: Math.abs(along) + 2 * Math.abs(across) }] : [];
   });
-  distances.sort((a, b) => a.far - b.far)[0]?.state.focus();
+  distances.sort((a, b) => a.distance - b.distance)[0]?.state.focus();
 }
 
 /** A picture as PNG, twice as large as it is shown. A `data:` URL, for the CSP lets no other in. */
-function offersPictures(): void {
+function setUpPngDownload(): void {
   document.documentElement.classList.add('scripted');
   document.addEventListener('click', ({ target }) => {
     const path = target instanceof HTMLElement ? target.dataset['png'] : undefined;
-    if (path !== undefined) void save(path);
+    if (path !== undefined) void downloadAsPng(path);
   });
 }
 
-async function save(path: string): Promise<void> {
+async function downloadAsPng(path: string): Promise<void> {
   const text = await (await fetch(path)).text();
   const image = new Image();
   image.src = `data:image/svg+xml;charset=utf-8,${encodeURIComponent(text)}`;

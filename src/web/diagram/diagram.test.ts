@@ -1,34 +1,40 @@
 import { describe, expect, it } from 'vitest';
-import { compiled } from '../../machines/engine/machine/decide.ts';
+import { getCompiledMachine } from '../../machines/engine/machine/decide.ts';
 import { kinds } from '../../machines/index.ts';
-import { diagramFolder, loadCoverage, loadDiagrams } from '../diagrams.ts';
-import { type Box, type Geometry, type PlacedNode, sizes, textWidth } from './geometry.ts';
-import { graphOf } from './graph.ts';
-import { mermaidOf } from './mermaid.ts';
+import { findDiagramDirectory, loadTransitionCoverage, loadDiagrams } from '../diagrams.ts';
+import {
+  type BoundingBox,
+  type DiagramLayout,
+  type PositionedNode,
+  fontSizesPx,
+  estimateTextWidth,
+} from './geometry.ts';
+import { buildStateMachineGraph } from './graph.ts';
+import { renderMermaid } from './mermaid.ts';
 import { renderSvg } from './svg.ts';
 
-const folder = diagramFolder();
-const drawings = loadDiagrams(kinds, folder);
+const folder = findDiagramDirectory();
+const diagrams = loadDiagrams(kinds, folder);
 
 describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
   'the drawing of $name',
   ({ name, kind }) => {
-    const graph = graphOf(kind);
-    const geometry = drawings.get(name) as Geometry;
+    const graph = buildStateMachineGraph(kind);
+    const geometry = diagrams.get(name) as DiagramLayout;
     const states = geometry.nodes.filter(({ is }) => is === 'state');
-    const boxes = geometry.nodes.filter(({ is }) => is !== 'state');
+    const frames = geometry.nodes.filter(({ is }) => is !== 'state');
 
     it('is of the machine that runs', () => expect(geometry.hash).toBe(graph.hash));
 
     it('has current model test coverage (update with: npx node test/model/run.ts --arrows --write)', () => {
-      const { arrows, byFacts, restored } = loadCoverage(drawings, folder).get(name) ?? {
+      const { arrows, byFacts, restored } = loadTransitionCoverage(diagrams, folder).get(name) ?? {
         arrows: 0,
         byFacts: [],
         restored: [],
       };
       const drawn = graph.edges.flatMap((edge) => edge.arrows.map(({ from, to }) => `${from}>${to}`));
       expect(drawn).toHaveLength(arrows);
-      expect([...byFacts, ...restored].filter((arrow) => !drawn.includes(arrow))).toEqual([]);
+      expect([...byFacts, ...restored].filter((transition) => !drawn.includes(transition))).toEqual([]);
       expect(byFacts.length).toBeGreaterThan(arrows / 2);
     });
 
@@ -38,21 +44,22 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
         states: Record<string, Node>;
         always?: readonly { target?: readonly { path: readonly string[] }[] }[];
       }
-      const real: string[] = [];
+      const actual: string[] = [];
       const walk = (node: Node): void => {
-        for (const way of node.always ?? []) real.push(`${node.path.join('.')}>${way.target?.[0]?.path.join('.')}`);
+        for (const transition of node.always ?? [])
+          actual.push(`${node.path.join('.')}>${transition.target?.[0]?.path.join('.')}`);
         Object.values(node.states).forEach(walk);
       };
-      walk(compiled(kind).root as unknown as Node);
+      walk(getCompiledMachine(kind).root as unknown as Node);
       const drawn = graph.edges.flatMap(({ arrows }) => arrows.map(({ from, to }) => `${from}>${to}`));
-      expect(drawn.sort()).toEqual(real.sort());
+      expect(drawn.sort()).toEqual(actual.sort());
       expect(new Set(drawn).size).toBe(drawn.length);
     });
 
     it('keeps everything on the paper, and every state inside its frame', () => {
-      const paper = { x: 0, y: 0, width: geometry.width, height: geometry.height };
+      const canvas = { x: 0, y: 0, width: geometry.width, height: geometry.height };
       for (const node of geometry.nodes) {
-        expect(isInside(node, paper), node.id).toBe(true);
+        expect(isInside(node, canvas), node.id).toBe(true);
         const frame = geometry.nodes.find(({ id }) => id === node.parent);
         if (frame !== undefined) expect(isInside(node, frame), node.id).toBe(true);
       }
@@ -63,9 +70,9 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
         ...states,
         ...geometry.edges.flatMap(({ id, labelBox }) => (labelBox === undefined ? [] : [{ id, ...labelBox }])),
       ];
-      for (const [index, one] of texts.entries()) {
+      for (const [index, box] of texts.entries()) {
         for (const other of texts.slice(index + 1))
-          expect(overlap(one, other), `${one.id} and ${other.id}`).toBe(false);
+          expect(overlaps(box, other), `${box.id} and ${other.id}`).toBe(false);
       }
     });
 
@@ -80,14 +87,16 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
           id,
         ).toBe(true);
         // Into a frame, or to the state itself.
-        const tips = geometry.nodes.filter((node) => touches(points.at(-1)!, node));
-        expect(tips.length, id).toBeGreaterThan(0);
+        const targets = geometry.nodes.filter((node) => touches(points.at(-1)!, node));
+        expect(targets.length, id).toBeGreaterThan(0);
       }
     });
 
     it('has room for each name', () => {
       for (const node of states) {
-        expect(textWidth(node.id.split('.').at(-1) ?? '', sizes.title)).toBeLessThanOrEqual(node.width - 16);
+        expect(estimateTextWidth(node.id.split('.').at(-1) ?? '', fontSizesPx.title)).toBeLessThanOrEqual(
+          node.width - 16,
+        );
       }
     });
 
@@ -95,8 +104,8 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
       const svg = renderSvg(geometry);
       expect(svg).not.toMatch(/style=|<style|<script|on\w+=/);
       for (const { id } of states) expect(svg.split(`data-state="${id}"`)).toHaveLength(2);
-      for (const { id } of boxes) expect(svg).toContain(`data-frame="${id}"`);
-      expect(renderSvg(geometry, { isAlone: true })).toContain('<style>');
+      for (const { id } of frames) expect(svg).toContain(`data-frame="${id}"`);
+      expect(renderSvg(geometry, { isStandalone: true })).toContain('<style>');
     });
 
     it('escapes whatever an overlay says', () => {
@@ -108,7 +117,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
     });
 
     it('is a Mermaid diagram with every state and arrow', () => {
-      const lines = mermaidOf(graph, ['Ready']).split('\n');
+      const lines = renderMermaid(graph, ['Ready']).split('\n');
       expect(lines[0]).toBe('stateDiagram-v2');
       expect(lines.filter((line) => line.includes(' --> ') && !line.includes('[*]'))).toHaveLength(graph.edges.length);
       for (const { id } of states)
@@ -121,7 +130,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))(
   },
 );
 
-function isInside(inner: Box, outer: Box): boolean {
+function isInside(inner: BoundingBox, outer: BoundingBox): boolean {
   return (
     inner.x >= outer.x &&
     inner.y >= outer.y &&
@@ -130,11 +139,11 @@ function isInside(inner: Box, outer: Box): boolean {
   );
 }
 
-function overlap(a: Box, b: Box): boolean {
+function overlaps(a: BoundingBox, b: BoundingBox): boolean {
   return a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height;
 }
 
-function touches({ x, y }: { x: number; y: number }, node: PlacedNode): boolean {
+function touches({ x, y }: { x: number; y: number }, node: PositionedNode): boolean {
   const near = (value: number, edge: number): boolean => Math.abs(value - edge) <= 1.5;
   const within = (value: number, from: number, size: number): boolean =>
     value >= from - 1.5 && value <= from + size + 1.5;

@@ -1,26 +1,26 @@
-import type { Graph, GraphEdge, GraphNode } from './graph.ts';
+import type { StateMachineGraph, GraphEdge, GraphNode } from './graph.ts';
 
 /** A graph with places: what `renderSvg` draws. Pixels from the top left corner; made by `npm run generate`. */
-export interface Geometry extends Omit<Graph, 'nodes' | 'edges'> {
+export interface DiagramLayout extends Omit<StateMachineGraph, 'nodes' | 'edges'> {
   readonly width: number;
   readonly height: number;
-  readonly nodes: readonly PlacedNode[];
-  readonly edges: readonly PlacedEdge[];
+  readonly nodes: readonly PositionedNode[];
+  readonly edges: readonly PositionedEdge[];
 }
 
-export interface Box {
+export interface BoundingBox {
   readonly x: number;
   readonly y: number;
   readonly width: number;
   readonly height: number;
 }
 
-export interface PlacedNode extends GraphNode, Box {}
+export interface PositionedNode extends GraphNode, BoundingBox {}
 
-export interface PlacedEdge extends GraphEdge {
+export interface PositionedEdge extends GraphEdge {
   /** Corners of its line, from its beginning to its tip. */
   readonly points: readonly Point[];
-  readonly labelBox?: Box;
+  readonly labelBox?: BoundingBox;
 }
 
 export interface Point {
@@ -29,9 +29,9 @@ export interface Point {
 }
 
 /** Every monospace font in use is as wide as 0.602 of its size or less. */
-export const charWidth = 0.602;
-export const sizes = { title: 14, note: 12, label: 12 } as const;
+export const monospaceCharWidthEm = 0.602;
+export const fontSizesPx = { title: 14, note: 12, label: 12 } as const;
 
-export function textWidth(text: string, size: number): number {
-  return Math.ceil([...text].length * size * charWidth);
+export function estimateTextWidth(text: string, size: number): number {
+  return Math.ceil([...text].length * size * monospaceCharWidthEm);
 }

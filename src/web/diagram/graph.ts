@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
-import type { Kind } from '../../machines/engine/kind.ts';
-import { compiled } from '../../machines/engine/machine/decide.ts';
-import type { Crossed, Effect } from '../../machines/engine/machine/machine.ts';
-import { describeTerm } from '../../machines/engine/machine/terms.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { getCompiledMachine } from '../../machines/engine/machine/decide.ts';
+import type { TakenTransition, MachineEffect } from '../../machines/engine/machine/machine.ts';
+import { formatGuardClause } from '../../machines/engine/machine/terms.ts';
 
 /** A machine as a picture shows it: its states, and its arrows with those that say the same drawn once. */
-export interface Graph {
+export interface StateMachineGraph {
   /** Name of the kind. */
   readonly id: string;
   readonly version: number;
@@ -50,24 +50,24 @@ interface StateNode {
   readonly always?: readonly unknown[];
 }
 
-const frame = 'live';
+const liveFrameId = 'live';
 
 /** The graph of a kind's compiled machine: nothing is drawn that XState does not have. Pure. */
-export function graphOf(kind: Kind): Graph {
-  const root = compiled(kind).root as unknown as StateNode;
+export function buildStateMachineGraph(kind: KindDefinition): StateMachineGraph {
+  const root = getCompiledMachine(kind).root as unknown as StateNode;
   const states = descendants(root);
-  const live = states.filter((state) => state.tags.includes(frame)).map(pathOf);
+  const live = states.filter((state) => state.tags.includes(liveFrameId)).map(pathOf);
   const nodes: GraphNode[] = [
     {
-      id: frame,
+      id: liveFrameId,
       is: 'frame',
       isInitial: false,
       description: 'States of a resource that is neither paused nor being deleted.',
       ensures: [],
     },
-    ...states.map((state) => nodeFor(root, state)),
+    ...states.map((state) => toGraphNode(root, state)),
   ];
-  const edges = bundled(states, live);
+  const edges = bundleTransitions(states, live);
   const { version } = kind.plan;
   const text = JSON.stringify({ version, nodes, edges });
   const hash = createHash('sha256').update(text).digest('hex').slice(0, 12);
@@ -82,51 +82,53 @@ function pathOf({ path }: StateNode): string {
   return path.join('.');
 }
 
-function nodeFor(root: StateNode, state: StateNode): GraphNode {
-  const outer = state.path.slice(0, -1);
-  const holder = outer.reduce((node, name) => node.states[name] ?? node, root);
-  const parent = outer.length > 0 ? outer.join('.') : state.tags.includes(frame) ? frame : undefined;
+function toGraphNode(root: StateNode, state: StateNode): GraphNode {
+  const parentPath = state.path.slice(0, -1);
+  const parentNode = parentPath.reduce((node, name) => node.states[name] ?? node, root);
+  const parent =
+    parentPath.length > 0 ? parentPath.join('.') : state.tags.includes(liveFrameId) ? liveFrameId : undefined;
   return {
     id: pathOf(state),
     ...(parent === undefined ? {} : { parent }),
     is: Object.keys(state.states).length > 0 ? 'compound' : 'state',
-    isInitial: holder.config.initial === state.path.at(-1),
+    isInitial: parentNode.config.initial === state.path.at(-1),
     description: state.description ?? '',
     ensures: state.invoke.map((invoke) => {
-      const { verb, child } = (invoke as { input: Effect }).input;
+      const { verb, child } = (invoke as { input: MachineEffect }).input;
       return child === undefined ? verb : `${verb} ${child}`;
     }),
   };
 }
 
 /** Arrows with the same target and guard are one: from the frame if all of its states have it, else from the nearest state. */
-function bundled(states: readonly StateNode[], live: readonly string[]): GraphEdge[] {
+function bundleTransitions(states: readonly StateNode[], live: readonly string[]): GraphEdge[] {
   const order = states.map(pathOf);
   const bundles = new Map<string, { to: string; label: string; from: string[] }>();
   for (const state of states) {
-    for (const way of state.always ?? []) {
-      const { to, terms } = (way as { actions: readonly { params: Crossed }[] }).actions[0]!.params;
-      const label = terms.map(describeTerm).join(' and ');
+    for (const transition of state.always ?? []) {
+      const { to, clauses } = (transition as { actions: readonly { params: TakenTransition }[] }).actions[0]!.params;
+      const label = clauses.map(formatGuardClause).join(' and ');
       const bundle = bundles.get(`${to} ${label}`) ?? { to, label, from: [] };
       bundle.from.push(pathOf(state));
       bundles.set(`${to} ${label}`, bundle);
     }
   }
-  const family = (state: string): string => (live.includes(state) ? frame : state.split('.').slice(0, -1).join('.'));
+  const groupOf = (state: string): string =>
+    live.includes(state) ? liveFrameId : state.split('.').slice(0, -1).join('.');
   return [...bundles.values()].flatMap(({ to, label, from }) => {
-    const families = Map.groupBy(from, family);
-    return [...families].flatMap(([name, members]) => {
-      const isWhole = name === frame && members.length === live.length;
+    const sourcesByGroup = Map.groupBy(from, groupOf);
+    return [...sourcesByGroup].flatMap(([name, members]) => {
+      const coversWholeFrame = name === liveFrameId && members.length === live.length;
       // States outside of any family stand for themselves.
       const groups = name === '' ? members.map((state) => [state]) : [members];
       return groups.map((group): GraphEdge => {
-        const at = isWhole ? frame : nearest(group, to, order);
-        const isInLine = name !== '' && !isWhole && name === family(to);
-        const goes = !isInLine ? 'aside' : order.indexOf(to) > order.indexOf(at) ? 'forward' : 'back';
-        const text = drawn(label, at, to);
+        const source = coversWholeFrame ? liveFrameId : findNearestState(group, to, order);
+        const isInSequence = name !== '' && !coversWholeFrame && name === groupOf(to);
+        const goes = !isInSequence ? 'aside' : order.indexOf(to) > order.indexOf(source) ? 'forward' : 'back';
+        const text = shortenLabel(label, source, to);
         return {
-          id: `${at}>${to}`,
-          from: at,
+          id: `${source}>${to}`,
+          from: source,
           to,
           label,
           text,
@@ -139,12 +141,12 @@ function bundled(states: readonly StateNode[], live: readonly string[]): GraphEd
 }
 
 /** `done(DBSynced)` on the arrow to DBSynced is `done`. */
-function drawn(label: string, from: string, to: string): string {
+function shortenLabel(label: string, from: string, to: string): string {
   const [, term, step] = /^(\w+)\((\w+)\)$/.exec(label) ?? [];
   return term !== undefined && [from, to].some((state) => state.split('.').at(-1) === step) ? term : label;
 }
 
-function nearest(states: readonly string[], to: string, order: readonly string[]): string {
-  const far = (state: string): number => Math.abs(order.indexOf(state) - order.indexOf(to));
-  return states.reduce((best, state) => (far(state) < far(best) ? state : best));
+function findNearestState(states: readonly string[], to: string, order: readonly string[]): string {
+  const distance = (state: string): number => Math.abs(order.indexOf(state) - order.indexOf(to));
+  return states.reduce((best, state) => (distance(state) < distance(best) ? state : best));
 }

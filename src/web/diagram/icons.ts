@@ -1,7 +1,7 @@
-import type { Health } from '../health.ts';
+import type { ResourceHealth } from '../health.ts';
 
 /** A line in a box of 16 by 16 for each health: no font has to have it. */
-export const icons: Readonly<Record<Health, string>> = {
+export const healthIconPaths: Readonly<Record<ResourceHealth, string>> = {
   active: 'M13 8a5 5 0 1 1-1.6-3.7M13.2 2v3h-3',
   done: 'M3.5 8.5l3 3L12.5 5',
   waiting: 'M8 2.5a5.5 5.5 0 1 0 0 11a5.5 5.5 0 0 0 0-11M8 5v3.2l2.2 1.3',

@@ -1,30 +1,30 @@
-import type { Graph, GraphNode } from './graph.ts';
+import type { StateMachineGraph, GraphNode } from './graph.ts';
 
 /** The graph as a Mermaid `stateDiagram-v2`, for READMEs and runbooks. `marked` states get a thick border. */
-export function mermaidOf(graph: Graph, marked: readonly string[] = []): string {
+export function renderMermaid(graph: StateMachineGraph, highlightedStates: readonly string[] = []): string {
   const lines = ['stateDiagram-v2'];
-  const write = (parent: string | undefined, indent: string): void => {
+  const writeStates = (parent: string | undefined, indent: string): void => {
     for (const node of graph.nodes.filter((candidate) => candidate.parent === parent)) {
-      if (node.isInitial) lines.push(`${indent}[*] --> ${idOf(node.id)}`);
-      if (node.is === 'state') lines.push(`${indent}state "${titleOf(node)}" as ${idOf(node.id)}`);
+      if (node.isInitial) lines.push(`${indent}[*] --> ${toMermaidId(node.id)}`);
+      if (node.is === 'state') lines.push(`${indent}state "${titleOf(node)}" as ${toMermaidId(node.id)}`);
       else {
-        lines.push(`${indent}state "${titleOf(node)}" as ${idOf(node.id)} {`);
-        write(node.id, `${indent}  `);
+        lines.push(`${indent}state "${titleOf(node)}" as ${toMermaidId(node.id)} {`);
+        writeStates(node.id, `${indent}  `);
         lines.push(`${indent}}`);
       }
     }
   };
-  write(undefined, '  ');
+  writeStates(undefined, '  ');
   for (const { from, to, label } of graph.edges)
-    lines.push(`  ${idOf(from)} --> ${idOf(to)}${label === '' ? '' : ` : ${label}`}`);
-  if (marked.length > 0) {
+    lines.push(`  ${toMermaidId(from)} --> ${toMermaidId(to)}${label === '' ? '' : ` : ${label}`}`);
+  if (highlightedStates.length > 0) {
     lines.push('  classDef here stroke-width:4px');
-    for (const state of marked) lines.push(`  class ${idOf(state)} here`);
+    for (const state of highlightedStates) lines.push(`  class ${toMermaidId(state)} here`);
   }
   return `${lines.join('\n')}\n`;
 }
 
-function idOf(state: string): string {
+function toMermaidId(state: string): string {
   return state.replaceAll('.', '_');
 }
 

@@ -1,10 +1,17 @@
-import { html, raw, type Html } from '../html.ts';
-import type { Health } from '../health.ts';
-import { sizes, textWidth, type Geometry, type PlacedEdge, type PlacedNode, type Point } from './geometry.ts';
-import { icons } from './icons.ts';
+import { html, unescapedHtml, type Html } from '../html.ts';
+import type { ResourceHealth } from '../health.ts';
+import {
+  fontSizesPx,
+  estimateTextWidth,
+  type DiagramLayout,
+  type PositionedEdge,
+  type PositionedNode,
+  type Point,
+} from './geometry.ts';
+import { healthIconPaths } from './icons.ts';
 
-export interface StateMark {
-  readonly is?: Health;
+export interface StateAnnotation {
+  readonly is?: ResourceHealth;
   /** A word or a number below its name. */
   readonly note?: string;
   readonly href?: string;
@@ -13,19 +20,19 @@ export interface StateMark {
 }
 
 /** What a picture says beyond the machine itself. */
-export interface Overlay {
+export interface DiagramOverlay {
   /** State → how it stands, and a word or a number to say below its name. */
-  readonly states?: Readonly<Record<string, StateMark>>;
+  readonly states?: Readonly<Record<string, StateAnnotation>>;
   /** Arrow → `taken` lately, `open` as it would be followed next, `held` by its guard. */
   readonly edges?: Readonly<Record<string, 'taken' | 'open' | 'held'>>;
   /** Said to those who do not see the picture. */
   readonly title?: string;
   /** With its own colours, to be looked at by itself. */
-  readonly isAlone?: boolean;
+  readonly isStandalone?: boolean;
 }
 
 /** The picture as SVG text. Pure: classes only, no styles on elements, so that it may stand in a page with a strict CSP. */
-export function renderSvg(geometry: Geometry, overlay: Overlay = {}): string {
+export function renderSvg(geometry: DiagramLayout, overlay: DiagramOverlay = {}): string {
   const { width, height, nodes, edges } = geometry;
   const title = overlay.title ?? `${geometry.id} state machine`;
   const frames = nodes.filter((node) => node.is !== 'state');
@@ -41,9 +48,9 @@ export function renderSvg(geometry: Geometry, overlay: Overlay = {}): string {
   >
     <title>${title}</title>
     ${
-      overlay.isAlone === true
+      overlay.isStandalone === true
         ? html`<style>
-              ${raw(standalone)}</style
+              ${unescapedHtml(standaloneCss)}</style
             ><rect class="paper" width="${width}" height="${height}" />`
         : ''
     }
@@ -63,12 +70,12 @@ export function renderSvg(geometry: Geometry, overlay: Overlay = {}): string {
           /></marker>`,
       )}
     </defs>
-    ${frames.map((node) => frameOf(node, overlay))} ${edges.map((edge) => lineOf(edge, overlay))}
-    ${states.map((node) => stateOf(node, overlay))} ${edges.map((edge) => labelOf(edge, overlay))}
+    ${frames.map((node) => renderFrame(node, overlay))} ${edges.map((edge) => renderEdge(edge, overlay))}
+    ${states.map((node) => renderState(node, overlay))} ${edges.map((edge) => renderEdgeLabel(edge, overlay))}
   </svg>`.text.replaceAll(/\n\s*/g, '\n');
 }
 
-function frameOf(node: PlacedNode, { states = {} }: Overlay): Html {
+function renderFrame(node: PositionedNode, { states = {} }: DiagramOverlay): Html {
   const { is, note } = states[node.id] ?? {};
   const name = node.is === 'frame' ? 'Active' : node.id;
   return html`<g class="${node.is} ${is ?? ''}" data-frame="${node.id}">
@@ -78,20 +85,20 @@ function frameOf(node: PlacedNode, { states = {} }: Overlay): Html {
   </g>`;
 }
 
-function stateOf(node: PlacedNode, { states = {} }: Overlay): Html {
+function renderState(node: PositionedNode, { states = {} }: DiagramOverlay): Html {
   const { is, note, href, isHere = false } = states[node.id] ?? {};
-  const middle = node.x + node.width / 2;
+  const centerX = node.x + node.width / 2;
   const name = node.id.split('.').at(-1) ?? node.id;
-  const said = note ?? '';
-  const mark = is !== undefined && said !== '' ? 16 : 0;
-  const left = middle - (textWidth(said, sizes.note) + mark) / 2;
+  const noteText = note ?? '';
+  const iconWidth = is !== undefined && noteText !== '' ? 16 : 0;
+  const left = centerX - (estimateTextWidth(noteText, fontSizesPx.note) + iconWidth) / 2;
   const body = html`<title>${node.description}</title>
     <rect x="${node.x}" y="${node.y}" width="${node.width}" height="${node.height}" rx="8" />
-    <text class="name" x="${middle}" y="${node.y + (said === '' ? 31 : 22)}">${name}</text>
-    ${said === '' ? '' : html`<text class="note" x="${middle + mark / 2}" y="${node.y + 40}">${said}</text>`}
-    ${mark === 0 || is === undefined ? '' : html`<path class="icon" transform="translate(${left} ${node.y + 29}) scale(0.85)" d="${icons[is]}" />`}
+    <text class="name" x="${centerX}" y="${node.y + (noteText === '' ? 31 : 22)}">${name}</text>
+    ${noteText === '' ? '' : html`<text class="note" x="${centerX + iconWidth / 2}" y="${node.y + 40}">${noteText}</text>`}
+    ${iconWidth === 0 || is === undefined ? '' : html`<path class="icon" transform="translate(${left} ${node.y + 29}) scale(0.85)" d="${healthIconPaths[is]}" />`}
     ${node.isInitial ? html`<circle class="initial" cx="${node.x}" cy="${node.y}" r="5" />` : ''}`;
-  const label = [name, said].filter((word) => word !== '').join(', ');
+  const label = [name, noteText].filter((word) => word !== '').join(', ');
   return href === undefined
     ? html`<g
         class="${['state', is, isHere && 'here'].filter(Boolean).join(' ')}"
@@ -104,60 +111,60 @@ function stateOf(node: PlacedNode, { states = {} }: Overlay): Html {
     : html`<a href="${href}" class="state ${is ?? ''}" data-state="${node.id}" aria-label="${label}">${body}</a>`;
 }
 
-function lineOf(edge: PlacedEdge, { edges = {} }: Overlay): Html {
+function renderEdge(edge: PositionedEdge, { edges = {} }: DiagramOverlay): Html {
   const mark = edges[edge.id];
   return html`<path
     class="edge ${edge.goes} ${mark ?? ''}"
     data-edge="${edge.id}"
-    d="${pathOf(edge.points)}"
+    d="${roundedPath(edge.points)}"
     marker-end="url(#tip-${mark ?? 'plain'})"
   />`;
 }
 
-function labelOf(edge: PlacedEdge, { edges = {} }: Overlay): Html | '' {
+function renderEdgeLabel(edge: PositionedEdge, { edges = {} }: DiagramOverlay): Html | '' {
   const { labelBox: box, label, text } = edge;
   if (box === undefined) return '';
-  const others = edge.arrows.length > 1 ? `, from ${edge.arrows.map(({ from }) => from).join(', ')}` : '';
+  const sources = edge.arrows.length > 1 ? `, from ${edge.arrows.map(({ from }) => from).join(', ')}` : '';
   return html`<g class="label ${edge.goes} ${edges[edge.id] ?? ''}" data-label="${edge.id}">
-    <title>${label}${others}</title>
+    <title>${label}${sources}</title>
     <rect x="${box.x}" y="${box.y}" width="${box.width}" height="${box.height}" rx="3" />
     <text x="${box.x + box.width / 2}" y="${box.y + box.height - 5}">${text}</text>
   </g>`;
 }
 
 /** Straight lines with round corners. */
-function pathOf(points: readonly Point[]): string {
+function roundedPath(points: readonly Point[]): string {
   return points
     .map((point, index) => {
       const before = points[index - 1];
       const after = points[index + 1];
-      if (before === undefined) return `M${at(point)}`;
-      if (after === undefined) return `L${at(point)}`;
-      return `L${at(towards(point, before))}Q${at(point)} ${at(towards(point, after))}`;
+      if (before === undefined) return `M${formatPoint(point)}`;
+      if (after === undefined) return `L${formatPoint(point)}`;
+      return `L${formatPoint(towards(point, before))}Q${formatPoint(point)} ${formatPoint(towards(point, after))}`;
     })
     .join('');
 }
 
 function towards(from: Point, to: Point): Point {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
-  const part = length === 0 ? 0 : Math.min(6, length / 2) / length;
-  return { x: from.x + (to.x - from.x) * part, y: from.y + (to.y - from.y) * part };
+  const fraction = length === 0 ? 0 : Math.min(6, length / 2) / length;
+  return { x: from.x + (to.x - from.x) * fraction, y: from.y + (to.y - from.y) * fraction };
 }
 
-function at({ x, y }: Point): string {
+function formatPoint({ x, y }: Point): string {
   return `${Math.round(x * 10) / 10} ${Math.round(y * 10) / 10}`;
 }
 
 /** The part of the pages' style sheet that a picture needs by itself. */
-export const diagramStyle = `
+export const diagramCss = `
 .diagram text { font-family: ui-monospace, 'DejaVu Sans Mono', 'Liberation Mono', Menlo, Consolas, monospace; fill: var(--text); text-anchor: middle; }
 .diagram rect { fill: var(--box); stroke: var(--line); stroke-width: 1.25; }
-.diagram .name { font-size: ${sizes.title}px; font-weight: 600; }
-.diagram .note { font-size: ${sizes.note}px; }
+.diagram .name { font-size: ${fontSizesPx.title}px; font-weight: 600; }
+.diagram .note { font-size: ${fontSizesPx.note}px; }
 .diagram .icon { fill: none; stroke: var(--text); stroke-width: 2; stroke-linecap: round; stroke-linejoin: round; }
 .diagram .actionRequired > rect { fill: var(--failed-tint); stroke: var(--failed); stroke-width: 4; }
 .diagram .unknown > rect { stroke-dasharray: 4 4; }
-.diagram .label text { font-size: ${sizes.label}px; fill: var(--line); }
+.diagram .label text { font-size: ${fontSizesPx.label}px; fill: var(--line); }
 .diagram .label > rect { fill: var(--paper); stroke: none; }
 .diagram .frame > rect, .diagram .compound > rect { fill: none; stroke-dasharray: 2 4; }
 .diagram .frame > .name, .diagram .compound > .name { text-anchor: start; font-weight: 400; fill: var(--line); }
@@ -185,10 +192,10 @@ export const diagramStyle = `
 .diagram .label.held text { fill: var(--waiting); }
 `;
 
-type Colours = Readonly<Record<string, string>>;
+type ColorPalette = Readonly<Record<string, string>>;
 
 /** Every colour there is, in either theme; text on its tint has a contrast of 5.3 at least. */
-const colours: { readonly light: Colours; readonly dark: Colours } = {
+const themeColors: { readonly light: ColorPalette; readonly dark: ColorPalette } = {
   light: {
     text: '#17202b',
     line: '#5b6675',
@@ -224,16 +231,16 @@ const colours: { readonly light: Colours; readonly dark: Colours } = {
 };
 
 /** The theme that the system has, or the one that the reader chose (`data-theme`). */
-export const palette = `
-:root { color-scheme: light; ${variables(colours.light)} }
-:root[data-theme='dark'] { color-scheme: dark; ${variables(colours.dark)} }
-@media (prefers-color-scheme: dark) { :root:not([data-theme='light']) { color-scheme: dark; ${variables(colours.dark)} } }
+export const themeCss = `
+:root { color-scheme: light; ${toCssVariables(themeColors.light)} }
+:root[data-theme='dark'] { color-scheme: dark; ${toCssVariables(themeColors.dark)} }
+@media (prefers-color-scheme: dark) { :root:not([data-theme='light']) { color-scheme: dark; ${toCssVariables(themeColors.dark)} } }
 `;
 
-function variables(of: Colours): string {
-  return Object.entries(of)
+function toCssVariables(colors: ColorPalette): string {
+  return Object.entries(colors)
     .map(([name, value]) => `--${name}: ${value};`)
     .join(' ');
 }
 
-const standalone = palette + diagramStyle;
+const standaloneCss = themeCss + diagramCss;

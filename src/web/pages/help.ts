@@ -1,9 +1,9 @@
 import { html } from '../html.ts';
 import { healthValues } from '../health.ts';
-import type { Page } from './page.ts';
-import { pill } from './row.ts';
+import type { WebPage } from './page.ts';
+import { renderHealthBadge } from './row.ts';
 
-const meanings = {
+const healthDescriptions = {
   active: 'The operator is creating, updating or deleting objects. The status message shows the current step.',
   done: 'All steps are complete and healthy.',
   waiting: 'The resource is waiting for another resource.',
@@ -13,16 +13,16 @@ const meanings = {
   paused: 'Reconciliation is paused, so the operator makes no changes.',
 } as const;
 
-export function help(): Page {
+export function renderHelpPage(): WebPage {
   const body = html`<h1>Help</h1>
     <h2>Resource status</h2>
     <table>
       <tbody>
         ${healthValues.map(
-          (one) =>
+          (health) =>
             html`<tr>
-              <td>${pill(one)}</td>
-              <td>${meanings[one]}</td>
+              <td>${renderHealthBadge(health)}</td>
+              <td>${healthDescriptions[health]}</td>
             </tr>`,
         )}
       </tbody>

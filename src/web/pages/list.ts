@@ -1,26 +1,31 @@
-import type { Reader } from '../access/access.ts';
-import { summaries, type WebContext } from '../context.ts';
+import type { Authorizer } from '../access/access.ts';
+import { listVisibleSummaries, type WebContext } from '../context.ts';
 import { html } from '../html.ts';
-import { page, type Filter } from '../instances.ts';
-import { healthValues, words } from '../health.ts';
-import type { Page } from './page.ts';
-import { tableOf } from './row.ts';
+import { paginateSummaries, type ResourceFilter } from '../instances.ts';
+import { healthValues, healthLabels } from '../health.ts';
+import type { WebPage } from './page.ts';
+import { renderResourceTable } from './row.ts';
 
 const pageSize = 100;
 
 /** Resources, narrowed by the URL; so much at a time that the page stays quick however many there are. */
-export function list(context: WebContext, reader: Reader, filter: Filter, after: string | undefined): Page {
-  const found = summaries(context, reader, filter);
-  const { items, next, remaining } = page(found, pageSize, after);
-  const query = (more: Record<string, string | undefined>): string => {
-    const entries = Object.entries({ ...filter, ...more }).flatMap(([name, value]) =>
+export function renderResourceListPage(
+  context: WebContext,
+  authorizer: Authorizer,
+  filter: ResourceFilter,
+  after: string | undefined,
+): WebPage {
+  const found = listVisibleSummaries(context, authorizer, filter);
+  const { items, next, remaining } = paginateSummaries(found, pageSize, after);
+  const query = (extraParams: Record<string, string | undefined>): string => {
+    const entries = Object.entries({ ...filter, ...extraParams }).flatMap(([name, value]) =>
       value === undefined ? [] : [[name, value] as [string, string]],
     );
     return entries.length === 0 ? '' : `?${new URLSearchParams(entries).toString()}`;
   };
-  const namespaces = [...new Set(summaries(context, reader).map(({ namespace }) => namespace))].sort();
-  const option = (value: string, chosen: string | undefined, label = value) =>
-    html`<option value="${value}" ${value === (chosen ?? '') ? html` selected` : ''}>${label}</option>`;
+  const namespaces = [...new Set(listVisibleSummaries(context, authorizer).map(({ namespace }) => namespace))].sort();
+  const option = (value: string, selectedValue: string | undefined, label = value) =>
+    html`<option value="${value}" ${value === (selectedValue ?? '') ? html` selected` : ''}>${label}</option>`;
   const body = html`<h1>Resources</h1>
     <form class="filter" method="get" action="/resources" role="search">
       <label
@@ -38,7 +43,7 @@ export function list(context: WebContext, reader: Reader, filter: Filter, after:
       >
       <label
         >Status<select name="health">
-          ${option('', filter.health, 'All')}${healthValues.map((one) => option(one, filter.health, words[one]))}
+          ${option('', filter.health, 'All')}${healthValues.map((health) => option(health, filter.health, healthLabels[health]))}
         </select></label
       >
       <label>State<input name="state" value="${filter.state ?? ''}" size="14" /></label>
@@ -47,7 +52,7 @@ export function list(context: WebContext, reader: Reader, filter: Filter, after:
     <p class="note" id="count">
       ${found.length} ${found.length === 1 ? 'resource' : 'resources'}${after === undefined ? '' : ', continued'}
     </p>
-    ${found.length === 0 ? html`<p>No resources match the filter. <a href="/resources">Clear the filter</a></p>` : tableOf(items)}
+    ${found.length === 0 ? html`<p>No resources match the filter. <a href="/resources">Clear the filter</a></p>` : renderResourceTable(items)}
     ${next === undefined ? '' : html`<p><a rel="next" href="/resources${query({ after: next })}">Next page (${remaining} more)</a></p>`}`;
-  return { title: 'Resources', path: '/resources', follows: query({}), body };
+  return { title: 'Resources', path: '/resources', streamQuery: query({}), body };
 }

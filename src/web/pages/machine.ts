@@ -1,24 +1,24 @@
-import type { Reader } from '../access/access.ts';
-import { machineIn, summaries, type WebContext } from '../context.ts';
+import type { Authorizer } from '../access/access.ts';
+import { requireStateMachine, listVisibleSummaries, type WebContext } from '../context.ts';
 import { renderSvg } from '../diagram/svg.ts';
-import { html, raw } from '../html.ts';
-import { page } from '../instances.ts';
-import { countsOf, countsOverlay, coverageOverlay } from '../overlay.ts';
-import type { Page } from './page.ts';
-import { table, tableOf, takeAlong } from './row.ts';
+import { html, unescapedHtml } from '../html.ts';
+import { paginateSummaries } from '../instances.ts';
+import { countResourcesByState, buildStateCountOverlay, buildCoverageOverlay } from '../overlay.ts';
+import type { WebPage } from './page.ts';
+import { renderHtmlTable, renderResourceTable, renderDownloadLinks } from './row.ts';
 
-export function machines({ view, diagrams }: WebContext): Page {
+export function renderStateMachineListPage({ view, diagrams }: WebContext): WebPage {
   const body = html`<h1>State machines</h1>
     <p class="note">
       The operator reconciles each kind with a state machine. The diagrams are generated from the definitions that the
       operator runs.
     </p>
     <div class="cards">
-      ${view.kinds.map(({ declaration: { kind, about } }) => {
+      ${view.kinds.map(({ declaration: { kind, description } }) => {
         const geometry = diagrams.get(kind);
         return html`<div class="card">
           <strong><a href="/statemachines/${kind}">${kind}</a></strong>
-          <p>${about}</p>
+          <p>${description}</p>
           <span class="note"
             >${geometry?.nodes.filter(({ is }) => is === 'state').length} states · definition
             <code>${geometry?.hash}</code></span
@@ -29,27 +29,38 @@ export function machines({ view, diagrams }: WebContext): Page {
   return { title: 'State machines', path: '/statemachines', body };
 }
 
-export function machine(context: WebContext, reader: Reader, name: string, withCoverage: boolean): Page {
-  const { kind, geometry } = machineIn(context, name);
-  const counts = countsOf(context.view, kind, geometry, (cr) => reader.sees(cr.kind, cr.metadata.namespace ?? ''));
+export function renderStateMachinePage(
+  context: WebContext,
+  authorizer: Authorizer,
+  name: string,
+  withCoverage: boolean,
+): WebPage {
+  const { kind, geometry } = requireStateMachine(context, name);
+  const counts = countResourcesByState(context.view, kind, geometry, (cr) =>
+    authorizer.canView(cr.kind, cr.metadata.namespace ?? ''),
+  );
   const coverage = context.coverage.get(geometry.id);
   const link = (state: string): string => `/resources?kind=${geometry.id}&state=${encodeURIComponent(state)}`;
-  const { items, remaining } = page(summaries(context, reader, { kind: geometry.id }), 50, undefined);
+  const { items, remaining } = paginateSummaries(
+    listVisibleSummaries(context, authorizer, { kind: geometry.id }),
+    50,
+    undefined,
+  );
   const body = html`<h1>${geometry.id}</h1>
     <p>
-      ${kind.declaration.about}
+      ${kind.declaration.description}
       <span class="note"
         >Version ${geometry.version}, definition <code>${geometry.hash}</code>. Each state shows how many resources are
         in it. Select a state to list them.</span
       >
     </p>
-    ${takeAlong(`/api/v1/statemachines/${geometry.id}/diagram`, geometry.id)}
+    ${renderDownloadLinks(`/api/v1/statemachines/${geometry.id}/diagram`, geometry.id)}
     <div class="picture">
-      ${raw(renderSvg(geometry, { ...countsOverlay(counts, link), ...(withCoverage && coverage !== undefined ? coverageOverlay(geometry, coverage) : {}) }))}
+      ${unescapedHtml(renderSvg(geometry, { ...buildStateCountOverlay(counts, link), ...(withCoverage && coverage !== undefined ? buildCoverageOverlay(geometry, coverage) : {}) }))}
     </div>
     ${coverage === undefined ? '' : html`<p class="note">Model-based tests cover ${coverage.byFacts.length} of ${coverage.arrows} transitions by changing cluster objects, and ${coverage.restored.length} more by restoring an earlier status. <a href="/statemachines/${geometry.id}${withCoverage ? '' : '?overlay=coverage'}">${withCoverage ? 'Hide test coverage' : 'Show test coverage'}</a></p>`}
     <h2>States</h2>
-    ${table(
+    ${renderHtmlTable(
       ['State', 'Resources', 'Description', 'Operator actions'],
       geometry.nodes
         .filter(({ is }) => is === 'state')
@@ -61,6 +72,6 @@ export function machine(context: WebContext, reader: Reader, name: string, withC
         ]),
     )}
     <h2>Resources</h2>
-    ${tableOf(items)}${remaining > 0 ? html`<p><a href="/resources?kind=${geometry.id}">and ${remaining} more</a></p>` : ''}`;
-  return { title: geometry.id, path: '/statemachines', follows: `?kind=${geometry.id}`, body };
+    ${renderResourceTable(items)}${remaining > 0 ? html`<p><a href="/resources?kind=${geometry.id}">and ${remaining} more</a></p>` : ''}`;
+  return { title: geometry.id, path: '/statemachines', streamQuery: `?kind=${geometry.id}`, body };
 }

@@ -1,94 +1,107 @@
 import type { KubeObject } from '../../kube/object.ts';
-import type { Kind } from '../../machines/engine/kind.ts';
-import type { Reader } from '../access/access.ts';
-import { summaries, type WebContext } from '../context.ts';
-import { happeningsOf, type Happening } from '../past/happenings.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import type { Authorizer } from '../access/access.ts';
+import { listVisibleSummaries, type WebContext } from '../context.ts';
+import { buildActivityTimeline, type TimelineEntry } from '../past/happenings.ts';
 import { html, type Html } from '../html.ts';
-import { readyIn, summaryOf, type Summary } from '../instances.ts';
-import { keyFor, placeOf } from '../keys.ts';
-import { lacksAmong } from '../lacks.ts';
-import { isMadeBy, kindsIn } from '../made.ts';
-import { healthValues, words } from '../health.ts';
-import { storiesOf, type Story } from '../stories.ts';
-import { outagesOf } from '../past/down-time.ts';
-import { spansOf } from '../past/timeline.ts';
-import { adviceOn } from '../why.ts';
-import type { Page } from './page.ts';
-import { clock, linkTo, pill, since } from './row.ts';
-import { storyCard } from './story.ts';
-import { headlineOf, periodOf, timeline, troubleOf } from './timeline.ts';
+import { countReadyResources, summarizeResource, type ResourceSummary } from '../instances.ts';
+import { formatResourceKey, getResourceIdentity } from '../keys.ts';
+import { collectUniqueWarnings } from '../lacks.ts';
+import { isControlledBy, getOwnedCustomKinds } from '../made.ts';
+import { healthValues, healthLabels } from '../health.ts';
+import { groupIntoIncidents, type Incident } from '../stories.ts';
+import { getRecordedOutages } from '../past/down-time.ts';
+import { buildAvailabilitySpans } from '../past/timeline.ts';
+import { suggestActionForResource } from '../why.ts';
+import type { WebPage } from './page.ts';
+import { renderTimestamp, resourcePagePath, renderHealthBadge, renderElapsedSince } from './row.ts';
+import { renderIncidentCard } from './story.ts';
+import {
+  describeDowntime,
+  renderOutagePeriod,
+  renderAvailabilityTimeline,
+  describeOutageSeverity,
+} from './timeline.ts';
 
 /** Lines of what happened: at least, at most. */
-const [fewest, most] = [20, 100];
-const mostStories = 10;
+const [minActivityEntries, maxActivityEntries] = [20, 100];
+const maxIncidents = 10;
 
 /** A resource that is made of others, and those. */
-interface Cloud {
+interface ControlPlaneOverview {
   readonly cr: KubeObject;
-  readonly summary: Summary;
-  readonly members: readonly Summary[];
+  readonly summary: ResourceSummary;
+  readonly members: readonly ResourceSummary[];
   /** What it cannot do, whatever is Ready: by the resource that says so. */
-  readonly lacks: readonly { readonly of: KubeObject; readonly message: string }[];
+  readonly warnings: readonly { readonly resource: KubeObject; readonly message: string }[];
 }
 
 /** Each cloud: whether it serves, what is the matter, and when it did not; then what belongs to none, the kinds, what happened. */
-export function overview(context: WebContext, reader: Reader): Page {
+export function renderOverviewPage(context: WebContext, authorizer: Authorizer): WebPage {
   const { view } = context;
   const now = view.now();
-  const all = summaries(context, reader);
-  const clouds = cloudsOf(context, reader, all);
-  const isOfCloud = new Set(clouds.flatMap(({ summary, members }) => [summary, ...members].map(keyFor)));
-  const others = all.filter((summary) => !isOfCloud.has(keyFor(summary)));
-  const stories = storiesOf(all);
-  const within = (members: readonly Summary[]): readonly Story[] => {
-    const keys = new Set(members.map(keyFor));
-    return stories.filter(({ root }) => keys.has(keyFor(root)));
+  const all = listVisibleSummaries(context, authorizer);
+  const controlPlanes = listControlPlanes(context, authorizer, all);
+  const controlPlaneKeys = new Set(
+    controlPlanes.flatMap(({ summary, members }) => [summary, ...members].map(formatResourceKey)),
+  );
+  const standalone = all.filter((summary) => !controlPlaneKeys.has(formatResourceKey(summary)));
+  const incidents = groupIntoIncidents(all);
+  const incidentsOf = (members: readonly ResourceSummary[]): readonly Incident[] => {
+    const keys = new Set(members.map(formatResourceKey));
+    return incidents.filter(({ root }) => keys.has(formatResourceKey(root)));
   };
-  const cards = (members: readonly Summary[], about?: Summary): Html =>
-    storiesIn(within(members), (story) => storyCard(story, adviceOn(view, reader, story.root), now, about));
-  const body = html`<h1>${headline(clouds, all, now)}</h1>
+  const renderIncidentsOf = (members: readonly ResourceSummary[], owner?: ResourceSummary): Html =>
+    renderIncidents(incidentsOf(members), (incident) =>
+      renderIncidentCard(incident, suggestActionForResource(view, authorizer, incident.root), now, owner),
+    );
+  const body = html`<h1>${headline(controlPlanes, all, now)}</h1>
     ${
       all.length === 0
         ? html`<p>No resources found. To create the sample control plane, run this command in the repository:</p>
             <pre>kubectl apply -k samples/</pre>`
         : ''
     }
-    ${clouds.map((cloud) => cloudSection(cloud, cards([cloud.summary, ...cloud.members], cloud.summary), now))}
-    ${others.length === 0 ? '' : othersSection(others, cards(others), clouds.length > 0)}
+    ${controlPlanes.map((controlPlane) => renderControlPlaneSection(controlPlane, renderIncidentsOf([controlPlane.summary, ...controlPlane.members], controlPlane.summary), now))}
+    ${standalone.length === 0 ? '' : renderStandaloneSection(standalone, renderIncidentsOf(standalone), controlPlanes.length > 0)}
     <h2>Resources by kind</h2>
     <div class="cards kinds">
       ${view.kinds.map((kind) =>
-        kindCard(
+        renderKindCard(
           kind,
           all.filter((summary) => summary.kind === kind.declaration.kind),
         ),
       )}
     </div>
     <h2>Recent activity</h2>
-    ${happenings(context, reader)}`;
-  return { title: 'Overview', path: '/', follows: '', body };
+    ${renderRecentActivity(context, authorizer)}`;
+  return { title: 'Overview', path: '/', streamQuery: '', body };
 }
 
-function cloudsOf({ view }: WebContext, reader: Reader, all: readonly Summary[]): Cloud[] {
-  const known = new Map(all.map((summary) => [keyFor(summary), summary]));
+function listControlPlanes(
+  { view }: WebContext,
+  authorizer: Authorizer,
+  all: readonly ResourceSummary[],
+): ControlPlaneOverview[] {
+  const known = new Map(all.map((summary) => [formatResourceKey(summary), summary]));
   return view.kinds
-    .filter((kind) => kindsIn(kind).length > 0)
+    .filter((kind) => getOwnedCustomKinds(kind).length > 0)
     .flatMap((kind) =>
       view
         .all(kind)
-        .filter(({ metadata }) => reader.sees(kind.declaration.kind, metadata.namespace ?? ''))
+        .filter(({ metadata }) => authorizer.canView(kind.declaration.kind, metadata.namespace ?? ''))
         .map((cr) => {
-          const made = view
-            .children(kind, cr)
-            .filter((child) => isMadeBy(child, cr) && known.has(keyFor(placeOf(child))));
+          const owned = view
+            .managedResources(kind, cr)
+            .filter((child) => isControlledBy(child, cr) && known.has(formatResourceKey(getResourceIdentity(child))));
           return {
             cr,
-            summary: known.get(keyFor(placeOf(cr))) ?? summaryOf(kind, cr),
-            members: made.flatMap((child) => known.get(keyFor(placeOf(child))) ?? []),
-            lacks: lacksAmong(
-              [...made, cr].flatMap((of) => {
-                const its = view.kinds.find(({ declaration }) => declaration.kind === of.kind);
-                return its === undefined ? [] : [{ kind: its, cr: of }];
+            summary: known.get(formatResourceKey(getResourceIdentity(cr))) ?? summarizeResource(kind, cr),
+            members: owned.flatMap((child) => known.get(formatResourceKey(getResourceIdentity(child))) ?? []),
+            warnings: collectUniqueWarnings(
+              [...owned, cr].flatMap((object) => {
+                const definition = view.kinds.find(({ declaration }) => declaration.kind === object.kind);
+                return definition === undefined ? [] : [{ kind: definition, cr: object }];
               }),
             ),
           };
@@ -96,80 +109,92 @@ function cloudsOf({ view }: WebContext, reader: Reader, all: readonly Summary[])
     );
 }
 
-function headline(clouds: readonly Cloud[], all: readonly Summary[], now: number): string {
+function headline(
+  controlPlanes: readonly ControlPlaneOverview[],
+  all: readonly ResourceSummary[],
+  now: number,
+): string {
   if (all.length === 0) return 'No control planes';
-  if (clouds.length === 0) {
-    const ready = readyIn(all);
+  if (controlPlanes.length === 0) {
+    const ready = countReadyResources(all);
     return ready === all.length
       ? `All ${all.length} resources are Ready`
       : `${ready} of ${all.length} resources are Ready`;
   }
-  const up = clouds.filter(({ summary }) => summary.available === 'True').length;
-  const [only] = clouds;
-  if (clouds.length === 1 && only !== undefined)
-    return `${only.summary.namespace}/${only.summary.name} is ${servingOf(only, now)}`;
-  return up === clouds.length
-    ? `All ${up} control planes are available`
-    : `${up} of ${clouds.length} control planes are available`;
+  const availableCount = controlPlanes.filter(({ summary }) => summary.available === 'True').length;
+  const [only] = controlPlanes;
+  if (controlPlanes.length === 1 && only !== undefined)
+    return `${only.summary.namespace}/${only.summary.name} is ${describeAvailability(only, now)}`;
+  return availableCount === controlPlanes.length
+    ? `All ${availableCount} control planes are available`
+    : `${availableCount} of ${controlPlanes.length} control planes are available`;
 }
 
-function servingOf({ cr, summary }: Cloud, now: number): string {
+function describeAvailability({ cr, summary }: ControlPlaneOverview, now: number): string {
   if (summary.available === 'True') return 'available';
-  return spansOf(cr, now).some(({ is }) => is === 'serving') ? 'unavailable' : 'not available yet';
+  return buildAvailabilitySpans(cr, now).some(({ phase }) => phase === 'serving') ? 'unavailable' : 'not available yet';
 }
 
-function cloudSection(cloud: Cloud, stories: Html, now: number): Html {
-  const { cr, summary, members, lacks } = cloud;
+function renderControlPlaneSection(controlPlane: ControlPlaneOverview, incidentCards: Html, now: number): Html {
+  const { cr, summary, members, warnings } = controlPlane;
   const isServing = summary.available === 'True';
-  const state = servingOf(cloud, now);
-  const ready = readyIn(members);
-  return html`<section class="cloud" id="cloud-${keyFor(summary)}" aria-label="${summary.name}">
+  const state = describeAvailability(controlPlane, now);
+  const ready = countReadyResources(members);
+  return html`<section class="cloud" id="cloud-${formatResourceKey(summary)}" aria-label="${summary.name}">
     <h2>
-      <a href="${linkTo(summary)}">${summary.name}</a> <span class="note">in ${summary.namespace}</span>
-      ${pill(isServing ? 'done' : state === 'unavailable' ? 'failed' : 'active', state)}
+      <a href="${resourcePagePath(summary)}">${summary.name}</a> <span class="note">in ${summary.namespace}</span>
+      ${renderHealthBadge(isServing ? 'done' : state === 'unavailable' ? 'failed' : 'active', state)}
       <span class="note"
         >${ready} of ${members.length} services
-        Ready${summary.ready === 'True' ? '' : html`, ${since(summary.cause?.since ?? summary.since, now)}`}</span
+        Ready${summary.ready === 'True' ? '' : html`, ${renderElapsedSince(summary.cause?.since ?? summary.since, now)}`}</span
       >
     </h2>
-    ${stories}
-    ${lacks.map(({ of, message }) => html`<p class="lack"><a href="${linkTo(placeOf(of))}">${of.kind}/${of.metadata.name}</a>: ${message}</p>`)}
-    ${timeline(cr, now)}
+    ${incidentCards}
+    ${warnings.map(({ resource, message }) => html`<p class="lack"><a href="${resourcePagePath(getResourceIdentity(resource))}">${resource.kind}/${resource.metadata.name}</a>: ${message}</p>`)}
+    ${renderAvailabilityTimeline(cr, now)}
     <p class="note">
-      ${headlineOf(cr, now)} ${outagesOf(cr).length === 0 ? '' : html`<a href="${linkTo(summary)}#outages">Outages</a>`}
+      ${describeDowntime(cr, now)}
+      ${getRecordedOutages(cr).length === 0 ? '' : html`<a href="${resourcePagePath(summary)}#outages">Outages</a>`}
     </p>
   </section>`;
 }
 
-function othersSection(others: readonly Summary[], stories: Html, isBesides: boolean): Html {
-  const ready = readyIn(others);
+function renderStandaloneSection(
+  standalone: readonly ResourceSummary[],
+  incidentCards: Html,
+  hasControlPlanes: boolean,
+): Html {
+  const ready = countReadyResources(standalone);
   return html`<section aria-label="Other resources">
     <h2>
-      ${isBesides ? 'Standalone resources' : 'Resources'}
-      <span class="note">${ready} of ${others.length} Ready</span>
+      ${hasControlPlanes ? 'Standalone resources' : 'Resources'}
+      <span class="note">${ready} of ${standalone.length} Ready</span>
     </h2>
-    ${stories}
+    ${incidentCards}
   </section>`;
 }
 
-function storiesIn(stories: readonly Story[], card: (story: Story) => Html): Html {
-  const more = stories.length - mostStories;
-  return html`${stories.slice(0, mostStories).map(card)}
+function renderIncidents(incidents: readonly Incident[], renderCard: (incident: Incident) => Html): Html {
+  const more = incidents.length - maxIncidents;
+  return html`${incidents.slice(0, maxIncidents).map(renderCard)}
   ${more > 0 ? html`<p><a href="/resources">and ${more} more</a></p>` : ''}`;
 }
 
-function kindCard({ declaration: { kind, about } }: Kind, mine: readonly Summary[]): Html {
+function renderKindCard(
+  { declaration: { kind, description } }: KindDefinition,
+  resources: readonly ResourceSummary[],
+): Html {
   return html`<div class="card">
-    <a href="/statemachines/${kind}" title="${about}">${kind}</a>
+    <a href="/statemachines/${kind}" title="${description}">${kind}</a>
     ${
-      mine.length === 0
+      resources.length === 0
         ? html`<span class="note">none</span>`
         : healthValues.map((health) => {
-            const count = mine.filter((summary) => summary.health === health).length;
+            const count = resources.filter((summary) => summary.health === health).length;
             return count === 0
               ? ''
               : html`<a href="/resources?kind=${kind}&health=${health}"
-                  >${pill(health, `${count} ${words[health]}`)}</a
+                  >${renderHealthBadge(health, `${count} ${healthLabels[health]}`)}</a
                 > `;
           })
     }
@@ -177,33 +202,35 @@ function kindCard({ declaration: { kind, about } }: Kind, mine: readonly Summary
 }
 
 /** All of the last hour, and of longer ago so that a quiet cloud tells something, too. */
-function happenings(context: WebContext, reader: Reader): Html {
+function renderRecentActivity(context: WebContext, authorizer: Authorizer): Html {
   const { view } = context;
   const now = view.now();
-  const seen = view.kinds.flatMap((kind) =>
+  const visibleResources = view.kinds.flatMap((kind) =>
     view
       .all(kind)
-      .filter(({ metadata }) => reader.sees(kind.declaration.kind, metadata.namespace ?? ''))
+      .filter(({ metadata }) => authorizer.canView(kind.declaration.kind, metadata.namespace ?? ''))
       .map((cr) => ({ kind: kind.declaration.kind, cr })),
   );
-  const told = happeningsOf(seen);
+  const entries = buildActivityTimeline(visibleResources);
   const hourAgo = new Date(now - 3_600_000).toISOString();
-  const lines = told.slice(0, most).filter(({ at }, index) => index < fewest || at >= hourAgo);
-  if (lines.length === 0) return html`<p class="note">No activity yet.</p>`;
+  const shownEntries = entries
+    .slice(0, maxActivityEntries)
+    .filter(({ at }, index) => index < minActivityEntries || at >= hourAgo);
+  if (shownEntries.length === 0) return html`<p class="note">No activity yet.</p>`;
   return html`<ul class="history">
-      ${lines.map((line) => happeningLine(line, now))}
+      ${shownEntries.map((entry) => renderActivityEntry(entry, now))}
     </ul>
-    ${told.length === lines.length ? '' : html`<p class="note">${told.length - lines.length} older entries are not shown. To see them, run <code>kubectl openstack history -A</code> or open the page of a resource.</p>`}`;
+    ${entries.length === shownEntries.length ? '' : html`<p class="note">${entries.length - shownEntries.length} older entries are not shown. To see them, run <code>kubectl openstack history -A</code> or open the page of a resource.</p>`}`;
 }
 
-function happeningLine(line: Happening, now: number): Html {
-  const { at, kind, name, from, to, why, outage } = line;
-  const says =
+function renderActivityEntry(entry: TimelineEntry, now: number): Html {
+  const { at, kind, name, from, to, why, outage } = entry;
+  const description =
     outage === undefined
       ? html`${from} → <strong>${to}</strong>: ${why}`
-      : html`<strong class="no">${troubleOf(outage)}</strong> ${periodOf(outage, now)}: ${why}`;
+      : html`<strong class="no">${describeOutageSeverity(outage)}</strong> ${renderOutagePeriod(outage, now)}: ${why}`;
   // By its id a line is found again when another one comes before it.
-  return html`<li id="${at}-${keyFor(line)}-${to}">
-    ${clock(at)} · <a href="${linkTo(line)}">${kind}/${name}</a> ${says}
+  return html`<li id="${at}-${formatResourceKey(entry)}-${to}">
+    ${renderTimestamp(at)} · <a href="${resourcePagePath(entry)}">${kind}/${name}</a> ${description}
   </li>`;
 }

@@ -1,19 +1,19 @@
 import { html, type Html } from '../html.ts';
 
-export interface Page {
+export interface WebPage {
   readonly title: string;
   readonly path: string;
   /** Which changes concern it, as the query of `/api/v1/stream`; undefined: none. */
-  readonly follows?: string;
+  readonly streamQuery?: string;
   readonly body: Html;
 }
 
-export interface Assets {
+export interface AssetPaths {
   readonly style: string;
   readonly script: string;
 }
 
-const places = [
+const navLinks = [
   ['/', 'Overview'],
   ['/resources', 'Resources'],
   ['/statemachines', 'State machines'],
@@ -22,12 +22,12 @@ const places = [
 ] as const;
 
 /** A whole document around the body of a page. */
-export function documentFor(
-  { title, path, follows, body }: Page,
-  { style, script }: Assets,
+export function renderHtmlDocument(
+  { title, path, streamQuery, body }: WebPage,
+  { style, script }: AssetPaths,
   hasSession: boolean,
 ): string {
-  const here = (place: string): boolean => (place === '/' ? path === '/' : path.startsWith(place));
+  const isCurrent = (href: string): boolean => (href === '/' ? path === '/' : path.startsWith(href));
   return html`<!doctype html>
 <html lang="en">
 <head>
@@ -39,10 +39,10 @@ export function documentFor(
 <script type="module" src="${script}"></script>
 <noscript><meta http-equiv="refresh" content="10"></noscript>
 </head>
-<body${follows === undefined ? '' : html` data-follows="${follows}"`}>
+<body${streamQuery === undefined ? '' : html` data-follows="${streamQuery}"`}>
 <a class="skip" href="#main">Skip to main content</a>
 <header class="top"><strong>openstack-operator</strong>
-<nav aria-label="Main">${places.map(([place, name]) => html`<a href="${place}" ${here(place) ? html` aria-current="page"` : ''}>${name}</a>`)}</nav>
+<nav aria-label="Main">${navLinks.map(([href, name]) => html`<a href="${href}" ${isCurrent(href) ? html` aria-current="page"` : ''}>${name}</a>`)}</nav>
 <span class="live" id="live" role="status" aria-live="polite"></span>
 <button type="button" id="theme" hidden>Dark</button>${hasSession ? html`<form method="post" action="/sign-out"><button>Sign out</button></form>` : ''}
 </header>

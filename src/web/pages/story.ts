@@ -1,29 +1,35 @@
-import type { Advice } from '../advice.ts';
+import type { SuggestedAction } from '../advice.ts';
 import { html, type Html } from '../html.ts';
-import { messageOf, type Summary } from '../instances.ts';
-import { keyFor } from '../keys.ts';
-import type { Story } from '../stories.ts';
-import { linkTo, pill, since } from './row.ts';
-import { todo } from './todo.ts';
+import { getStatusMessage, type ResourceSummary } from '../instances.ts';
+import { formatResourceKey } from '../keys.ts';
+import type { Incident } from '../stories.ts';
+import { resourcePagePath, renderHealthBadge, renderElapsedSince } from './row.ts';
+import { renderSuggestedAction } from './todo.ts';
 
 /** One root cause: what is the matter, since when, what waits for it, and what to do. */
-export function storyCard({ root, holdsUp }: Story, advice: Advice | undefined, now: number, about?: Summary): Html {
-  const others = holdsUp.filter((other) => other !== about);
-  return html`<article class="card ${root.health}" id="story-${keyFor(root)}">
+export function renderIncidentCard(
+  { root, affected }: Incident,
+  advice: SuggestedAction | undefined,
+  now: number,
+  owner?: ResourceSummary,
+): Html {
+  const others = affected.filter((other) => other !== owner);
+  return html`<article class="card ${root.health}" id="story-${formatResourceKey(root)}">
     <h3>
-      <a href="${linkTo(root)}">${root.kind}/${root.name}</a> ${pill(root.health)}
+      <a href="${resourcePagePath(root)}">${root.kind}/${root.name}</a> ${renderHealthBadge(root.health)}
       <span class="note"
-        >${since(root.cause?.since ?? root.since, now)}${root.available === 'True' ? ', still available' : ''}</span
+        >${renderElapsedSince(root.cause?.since ?? root.since, now)}${root.available === 'True' ? ', still available' : ''}</span
       >
     </h3>
-    <p class="message">${messageOf(root)}</p>
-    ${others.length === 0 ? '' : html`<p>Also affected: ${listOf(others)}</p>`} ${todo(advice)}
+    <p class="message">${getStatusMessage(root)}</p>
+    ${others.length === 0 ? '' : html`<p>Also affected: ${renderResourceLinks(others)}</p>`}
+    ${renderSuggestedAction(advice)}
   </article>`;
 }
 
-const most = 12;
+const maxLinks = 12;
 
-function listOf(resources: readonly Summary[]): Html {
-  const more = resources.length - most;
-  return html`${resources.slice(0, most).map((one, index) => html`${index === 0 ? '' : ', '}<a href="${linkTo(one)}">${one.kind}/${one.name}</a>`)}${more > 0 ? ` and ${more} more` : ''}`;
+function renderResourceLinks(resources: readonly ResourceSummary[]): Html {
+  const more = resources.length - maxLinks;
+  return html`${resources.slice(0, maxLinks).map((resource, index) => html`${index === 0 ? '' : ', '}<a href="${resourcePagePath(resource)}">${resource.kind}/${resource.name}</a>`)}${more > 0 ? ` and ${more} more` : ''}`;
 }

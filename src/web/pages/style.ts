@@ -1,7 +1,7 @@
-import { diagramStyle, palette } from '../diagram/svg.ts';
+import { diagramCss, themeCss } from '../diagram/svg.ts';
 
 /** The one style sheet. No element has a style of its own: the CSP forbids it. */
-export const style = `${palette}${diagramStyle}
+export const webUiCss = `${themeCss}${diagramCss}
 * { box-sizing: border-box; }
 body { margin: 0; font: 15px/1.5 system-ui, sans-serif; color: var(--text); background: var(--paper); overflow-wrap: break-word; }
 a { color: var(--active); }

@@ -1,42 +1,42 @@
 import { stringify } from 'yaml';
 import type { KubeObject } from '../../kube/object.ts';
-import type { Reader } from '../access/access.ts';
-import { childrenOf, instanceIn, type WebContext } from '../context.ts';
-import { progressLabel } from '../health.ts';
+import type { Authorizer } from '../access/access.ts';
+import { listVisibleChildren, requireVisibleResource, type WebContext } from '../context.ts';
+import { stepProgressLabel } from '../health.ts';
 import { html, type Html } from '../html.ts';
-import type { Prediction } from '../whatif.ts';
-import type { Asked } from './instance.ts';
-import type { Page } from './page.ts';
-import { linkTo, table } from './row.ts';
+import type { ChangePreview } from '../whatif.ts';
+import type { ResourcePathParams } from './instance.ts';
+import type { WebPage } from './page.ts';
+import { resourcePagePath, renderHtmlTable } from './row.ts';
 
 /** The form of a question, and what would happen. Nothing is written, whatever is asked. */
-export async function whatIf(
+export async function renderPreviewPage(
   context: WebContext,
-  reader: Reader,
-  asked: Asked,
+  authorizer: Authorizer,
+  params: ResourcePathParams,
   text: string | undefined,
-  answer: Prediction | string | undefined,
-): Promise<Page> {
-  const { kind, cr, summary } = instanceIn(context, reader, asked);
-  const here = linkTo(summary);
-  const images = imagesOf((await childrenOf(context, reader, kind, cr)).shown);
-  const body = html`<p class="crumbs"><a href="${here}">${summary.kind}/${summary.name}</a></p>
+  previewOrError: ChangePreview | string | undefined,
+): Promise<WebPage> {
+  const { kind, cr, summary } = requireVisibleResource(context, authorizer, params);
+  const resourcePath = resourcePagePath(summary);
+  const images = imagesOf((await listVisibleChildren(context, authorizer, kind, cr)).shown);
+  const body = html`<p class="crumbs"><a href="${resourcePath}">${summary.kind}/${summary.name}</a></p>
     <h1>Preview a change</h1>
     <p class="note">The preview runs the state machine on a copy of the resource. The cluster is not modified.</p>
-    <form method="get" action="${here}/whatif">
+    <form method="get" action="${resourcePath}/whatif">
       <label
         >Spec fields to change (YAML)<textarea name="spec" rows="5" spellcheck="false">
 ${text ?? 'replicas: 3\n'}</textarea>
       </label>
       <p><button>Preview</button></p>
     </form>
-    ${answer === undefined ? '' : typeof answer === 'string' ? html`<p class="message failed">${answer}</p>` : predictionOf(answer, kind.stepNames)}
+    ${previewOrError === undefined ? '' : typeof previewOrError === 'string' ? html`<p class="message failed">${previewOrError}</p>` : renderPreview(previewOrError, kind.stepNames)}
     <h2>Current spec</h2>
     <pre>${stringify(cr['spec'] ?? {}, { lineWidth: 0 })}</pre>
     ${images.length === 0 ? '' : html`<p>Images in use: ${images.map((image, index) => html`${index === 0 ? '' : ', '}<code>${image}</code>`)}.</p>`}
     <details>
       <summary>${summary.kind} spec fields</summary>
-      ${table(
+      ${renderHtmlTable(
         ['Field', 'Description'],
         Object.entries(kind.declaration.spec.shape).map(([field, { description }]) => [
           html`<span class="mono">${field}</span>`,
@@ -58,7 +58,7 @@ interface Workload {
 }
 
 /** Where it would come to rest; and since a machine moves on as things get done, the way that is left from there. */
-function headlineOf({ from, to, steps, transitions }: Prediction, order: readonly string[]): Html {
+function renderPreviewHeadline({ from, to, steps, transitions }: ChangePreview, order: readonly string[]): Html {
   const onward = transitions.filter(({ leads }) => leads === 'on');
   if (from === to) {
     const because = onward.flatMap(({ terms }) => terms).find(({ holds }) => !holds)?.because ?? '';
@@ -66,32 +66,33 @@ function headlineOf({ from, to, steps, transitions }: Prediction, order: readonl
       <strong>${to}</strong>${because === '' ? '.' : `. The next step is not complete: ${because}`}`;
   }
   const stages = ['Pending', ...order, 'Ready'];
-  const [start, rest] = [stages.indexOf(from), stages.indexOf(to)];
-  const direction = start < 0 || rest < 0 ? '' : rest < start ? 'back ' : 'forward ';
-  const held = steps.find(({ is }) => is === 'blocked');
-  const left = rest < 0 || onward.length === 0 ? [] : stages.slice(rest + 1);
-  const then =
-    held !== undefined
-      ? ` and then be blocked: ${held.message}`
-      : left.length > 0
-        ? `. It would then continue through ${left.join(' → ')} as each step completes.`
+  const [start, target] = [stages.indexOf(from), stages.indexOf(to)];
+  const direction = start < 0 || target < 0 ? '' : target < start ? 'back ' : 'forward ';
+  const blockedStep = steps.find(({ is }) => is === 'blocked');
+  const remainingStates = target < 0 || onward.length === 0 ? [] : stages.slice(target + 1);
+  const continuation =
+    blockedStep !== undefined
+      ? ` and then be blocked: ${blockedStep.message}`
+      : remainingStates.length > 0
+        ? `. It would then continue through ${remainingStates.join(' → ')} as each step completes.`
         : '.';
-  return html`The resource would move from state <strong>${from}</strong> ${direction}to <strong>${to}</strong>${then}`;
+  return html`The resource would move from state <strong>${from}</strong> ${direction}to
+    <strong>${to}</strong>${continuation}`;
 }
 
-function predictionOf(prediction: Prediction, order: readonly string[]): Html {
-  const { steps, requests } = prediction;
+function renderPreview(preview: ChangePreview, order: readonly string[]): Html {
+  const { steps, requests } = preview;
   return html`<div class="card">
-    <p class="message active">${headlineOf(prediction, order)}</p>
+    <p class="message active">${renderPreviewHeadline(preview, order)}</p>
     ${
       steps.length === 0
         ? html`<p>No step would change.</p>`
-        : html`${table(
+        : html`${renderHtmlTable(
             ['Step', 'Current status', 'Predicted status', 'Message'],
             steps.map((step) => [
               step.name,
-              progressLabel(step.before),
-              `${progressLabel(step.is)}${step.is === 'done' && !step.healthy ? ', update pending' : ''}`,
+              stepProgressLabel(step.before),
+              `${stepProgressLabel(step.is)}${step.is === 'done' && !step.healthy ? ', update pending' : ''}`,
               step.message,
             ]),
           )}`

@@ -2,10 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../test/support/messages.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import type { Outage } from '../../machines/engine/status/outages.ts';
-import { happeningsOf } from './happenings.ts';
+import { buildActivityTimeline } from './happenings.ts';
 
-function moved(name: string, ...passages: [at: string, from: string, to: string][]): { kind: string; cr: KubeObject } {
-  const history = passages.map(([at, from, to]) => ({ at, from, to, why: 'so it is' }));
+function resourceWithHistory(
+  name: string,
+  ...transitions: [at: string, from: string, to: string][]
+): { kind: string; cr: KubeObject } {
+  const history = transitions.map(([at, from, to]) => ({ at, from, to, why: 'so it is' }));
   const state = history.at(-1)?.to ?? 'Pending';
   return {
     kind: 'Memcached',
@@ -24,36 +27,41 @@ function moved(name: string, ...passages: [at: string, from: string, to: string]
 
 it('tells of all resources, the newest first, and of one moment in the order in which it went', () => {
   const [early, late] = ['2026-01-01T00:00:01.000Z', '2026-01-01T00:00:09.000Z'];
-  const told = happeningsOf([
-    moved('a', [early, 'Pending', 'Deployed'], [early, 'Deployed', 'Ready']),
-    moved('b', [early, 'Pending', 'Deployed'], [late, 'Deployed', 'Ready']),
-    moved('c'),
+  const entries = buildActivityTimeline([
+    resourceWithHistory('a', [early, 'Pending', 'Deployed'], [early, 'Deployed', 'Ready']),
+    resourceWithHistory('b', [early, 'Pending', 'Deployed'], [late, 'Deployed', 'Ready']),
+    resourceWithHistory('c'),
   ]);
-  expect(told.map(({ name, to }) => `${name} ${to}`)).toEqual(['b Ready', 'a Ready', 'a Deployed', 'b Deployed']);
+  expect(entries.map(({ name, to }) => `${name} ${to}`)).toEqual(['b Ready', 'a Ready', 'a Deployed', 'b Deployed']);
 });
 
 describe('an outage', () => {
-  const down = (kind: string, name: string, by: string, times: Partial<Outage>): { kind: string; cr: KubeObject } => {
-    const { cr } = moved(name, ['2026-01-01T00:00:01.000Z', 'Deployed', 'Ready']);
-    const [ofKind = '', ofName = ''] = by.split('/');
-    const outage = { kind: ofKind, name: ofName, reason: 'X', message: `${by} is ill`, ...times };
+  const resourceWithOutage = (
+    kind: string,
+    name: string,
+    cause: string,
+    times: Partial<Outage>,
+  ): { kind: string; cr: KubeObject } => {
+    const { cr } = resourceWithHistory(name, ['2026-01-01T00:00:01.000Z', 'Deployed', 'Ready']);
+    const [causeKind = '', causeName = ''] = cause.split('/');
+    const outage = { kind: causeKind, name: causeName, reason: 'X', message: `${cause} is ill`, ...times };
     return { kind, cr: { ...cr, kind, status: { ...(cr['status'] as object), outages: [outage] } } };
   };
   const night = { startTime: '2026-01-01T02:00:00Z', endTime: '2026-01-01T02:10:00Z' };
-  const database = down('MariaDB', 'db', 'Pod/db-0', { ...night, count: 3 });
-  const user = down('Keystone', 'k', 'MariaDB/db', {
+  const database = resourceWithOutage('MariaDB', 'db', 'Pod/db-0', { ...night, count: 3 });
+  const dependent = resourceWithOutage('Keystone', 'k', 'MariaDB/db', {
     startTime: '2026-01-01T02:00:04Z',
     endTime: '2026-01-01T02:10:30Z',
   });
-  const userOfUser = down('Nova', 'n', 'Keystone/k', {
+  const indirectDependent = resourceWithOutage('Nova', 'n', 'Keystone/k', {
     startTime: '2026-01-01T02:00:09Z',
     endTime: '2026-01-01T02:11:00Z',
   });
-  const later = down('Glance', 'g', 'MariaDB/db', { startTime: '2026-01-01T05:00:00Z' });
-  const all = [userOfUser, user, database, later];
+  const later = resourceWithOutage('Glance', 'g', 'MariaDB/db', { startTime: '2026-01-01T05:00:00Z' });
+  const all = [indirectDependent, dependent, database, later];
 
   it('is told once, with all that it held up', () => {
-    const outages = happeningsOf(all).filter(({ outage }) => outage !== undefined);
+    const outages = buildActivityTimeline(all).filter(({ outage }) => outage !== undefined);
     expect(outages.map(({ name, blocked }) => [name, blocked])).toEqual([
       ['g', undefined],
       ['db', ['Nova/n', 'Keystone/k']],
@@ -62,7 +70,7 @@ describe('an outage', () => {
   });
 
   it('of one resource alone says what brought it about', () => {
-    expect(happeningsOf([userOfUser], all)[0]).toMatchObject({
+    expect(buildActivityTimeline([indirectDependent], all)[0]).toMatchObject({
       name: 'n',
       why: mentioning('MariaDB/db', 'Degraded', 'Pod/db-0 is ill'),
       outage: { startTime: '2026-01-01T02:00:09Z' },
@@ -70,7 +78,9 @@ describe('an outage', () => {
   });
 
   it('that nobody saw begin stands where it ended', () => {
-    const [first] = happeningsOf([down('MariaDB', 'x', 'Pod/x-0', { endTime: night.endTime, reason: 'Unobserved' })]);
+    const [first] = buildActivityTimeline([
+      resourceWithOutage('MariaDB', 'x', 'Pod/x-0', { endTime: night.endTime, reason: 'Unobserved' }),
+    ]);
     expect(first).toMatchObject({ at: night.endTime, outage: { endTime: night.endTime } });
   });
 });

@@ -1,11 +1,11 @@
 import type { KubeObject } from '../../kube/object.ts';
 import type { Outage } from '../../machines/engine/status/outages.ts';
-import type { Passage } from '../../machines/engine/status/stored.ts';
-import { downTimesOf, rootOf, type DownTime } from './down-time.ts';
-import { historyOf } from '../overlay.ts';
+import type { TransitionRecord } from '../../machines/engine/status/stored.ts';
+import { listResourceOutages, findRootOutage, type ResourceOutage } from './down-time.ts';
+import { getTransitionHistory } from '../overlay.ts';
 
 /** An arrow that a resource followed, or a time in which it was not Ready though it had been. */
-export interface Happening extends Passage {
+export interface TimelineEntry extends TransitionRecord {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
@@ -14,7 +14,7 @@ export interface Happening extends Passage {
   readonly blocked?: readonly string[];
 }
 
-interface Told {
+interface ResourceWithKind {
   readonly kind: string;
   readonly cr: KubeObject;
 }
@@ -23,20 +23,23 @@ interface Told {
  * What happened to all of these, the newest first; of one moment, the arrow that was followed last. An outage that another
  * resource brought about is told with that one's, and alone only where that is not among `entries`. Pure.
  */
-export function happeningsOf(entries: readonly Told[], all: readonly Told[] = entries): Happening[] {
-  const isAsked = new Set(entries.map(({ cr }) => cr));
-  const down = all.flatMap(({ kind, cr }) => downTimesOf(kind, cr));
-  const named = ({ outage, cr }: DownTime): DownTime[] =>
-    down.filter(
+export function buildActivityTimeline(
+  entries: readonly ResourceWithKind[],
+  all: readonly ResourceWithKind[] = entries,
+): TimelineEntry[] {
+  const requested = new Set(entries.map(({ cr }) => cr));
+  const allOutages = all.flatMap(({ kind, cr }) => listResourceOutages(kind, cr));
+  const findCauseOutages = ({ outage, cr }: ResourceOutage): ResourceOutage[] =>
+    allOutages.filter(
       ({ kind, cr: { metadata } }) =>
         kind === outage.kind && metadata.name === outage.name && metadata.namespace === cr.metadata.namespace,
     );
-  const roots = new Map(down.map((one) => [one, rootOf(one, named)]));
-  const outages = down.flatMap((one): Happening[] => {
-    const root = roots.get(one) ?? one;
-    if (!isAsked.has(one.cr) || (root !== one && isAsked.has(root.cr))) return [];
-    const blocked = down.filter((other) => other !== one && roots.get(other) === one).map(nameOf);
-    const { cr, kind, outage } = one;
+  const roots = new Map(allOutages.map((current) => [current, findRootOutage(current, findCauseOutages)]));
+  const outages = allOutages.flatMap((current): TimelineEntry[] => {
+    const root = roots.get(current) ?? current;
+    if (!requested.has(current.cr) || (root !== current && requested.has(root.cr))) return [];
+    const blocked = allOutages.filter((other) => other !== current && roots.get(other) === current).map(nameOf);
+    const { cr, kind, outage } = current;
     const { startTime, endTime, count, remainedAvailable } = outage;
     return [
       {
@@ -44,7 +47,7 @@ export function happeningsOf(entries: readonly Told[], all: readonly Told[] = en
         from: 'Ready',
         to: 'Degraded',
         why:
-          root === one
+          root === current
             ? outage.message
             : `${nameOf(root)} ${root.outage.endTime === undefined ? 'is' : 'was'} Degraded: ${root.outage.message}`,
         kind,
@@ -60,14 +63,14 @@ export function happeningsOf(entries: readonly Told[], all: readonly Told[] = en
       },
     ];
   });
-  const arrows = entries.flatMap(({ kind, cr }) =>
-    historyOf(cr)
-      .map((passage) => ({ ...passage, kind, namespace: cr.metadata.namespace ?? '', name: cr.metadata.name }))
+  const transitions = entries.flatMap(({ kind, cr }) =>
+    getTransitionHistory(cr)
+      .map((transition) => ({ ...transition, kind, namespace: cr.metadata.namespace ?? '', name: cr.metadata.name }))
       .reverse(),
   );
-  return [...outages, ...arrows].sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
+  return [...outages, ...transitions].sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
 }
 
-function nameOf({ kind, cr }: Told): string {
+function nameOf({ kind, cr }: ResourceWithKind): string {
   return `${kind}/${cr.metadata.name}`;
 }

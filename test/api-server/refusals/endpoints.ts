@@ -1,183 +1,223 @@
 import { mergePatch } from '../../../src/sandbox/json.ts';
 import {
-  at,
-  choice,
-  count,
-  type Expected,
-  type Field,
-  formatRule,
-  type Mistake,
-  rule,
-  text,
-  unknownIn,
-  wrong,
-  type WrongChange,
+  nestAtPath,
+  enumFieldCases,
+  integerFieldCases,
+  type ExpectedValidationError,
+  type FieldValidationCases,
+  stringFormatRule,
+  type InvalidSpecCase,
+  celRuleMatching,
+  stringFieldCases,
+  unknownFieldCase,
+  invalidValueCase,
+  type InvalidUpdateCase,
 } from './field.ts';
 
 /** `endpoints.public` of a cloud. */
 
 const domain = 'cloud.example.org';
 const gateway = { name: 'public', namespace: 'gateways', sectionName: 'web', backendTLS: false };
-const byGateway = { domains: [domain], gateway };
-const byIngress = { domains: [domain], ingress: {} };
-const byService = { domains: [domain], service: { type: 'NodePort' } };
-const byLoadBalancer = { service: { type: 'LoadBalancer' } };
+const viaGateway = { domains: [domain], gateway };
+const viaIngress = { domains: [domain], ingress: {} };
+const viaNodePort = { domains: [domain], service: { type: 'NodePort' } };
+const viaLoadBalancer = { service: { type: 'LoadBalancer' } };
 
-const given = (wanted: unknown): object => ({ endpoints: { public: wanted } });
-const place = (path: string): string => `endpoints.public.${path}`;
+const publicSpec = (publicEndpoints: unknown): object => ({ endpoints: { public: publicEndpoints } });
+const publicPath = (path: string): string => `endpoints.public.${path}`;
 
 /** One value within a way in that is good otherwise. */
-const within = (path: string, base: object = byGateway) => ({
-  path: place(path),
-  give: (value: unknown) => given(mergePatch(base, at(path, value))),
+const nestedField = (path: string, base: object = viaGateway) => ({
+  path: publicPath(path),
+  toSpec: (value: unknown) => publicSpec(mergePatch(base, nestAtPath(path, value))),
 });
 
-const inList = (path: string, list = path.replace('[0]', '')) => ({
-  path: place(path),
-  give: (value: unknown) => given(mergePatch(byGateway, at(list, [value]))),
+const listItem = (path: string, list = path.replace('[0]', '')) => ({
+  path: publicPath(path),
+  toSpec: (value: unknown) => publicSpec(mergePatch(viaGateway, nestAtPath(list, [value]))),
 });
 
-const notHosts = ['', 'Cloud.example.org', 'https://cloud.example.org', '*.example.org', 'cloud.example.org.'];
-const hosts = (of: number): readonly string[] => Array.from({ length: of }, (_, i) => `${i}.example.org`);
+const invalidHosts = ['', 'Cloud.example.org', 'https://cloud.example.org', '*.example.org', 'cloud.example.org.'];
+const hosts = (length: number): readonly string[] => Array.from({ length }, (_, i) => `${i}.example.org`);
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 
 /** The name of an object. */
-const named = (path: string, most: number, base?: object): readonly Mistake[] =>
-  text(within(path, base), most, ['', 'Mine', 'a/b'], {}).mistakes;
+const invalidNames = (path: string, maxLength: number, base?: object): readonly InvalidSpecCase[] =>
+  stringFieldCases(nestedField(path, base), maxLength, ['', 'Mine', 'a/b'], {}).invalid;
 
-const annotations = (path: string, base: object): readonly Mistake[] => [
-  wrong(within(path, base), { 'a b': 'x' }, rule('self.all(key,')),
-  wrong(within(path, base), { ['a'.repeat(64)]: 'x' }, rule('self.all(key,')),
-  wrong(
-    within(path, base),
+const invalidAnnotations = (path: string, base: object): readonly InvalidSpecCase[] => [
+  invalidValueCase(nestedField(path, base), { 'a b': 'x' }, celRuleMatching('self.all(key,')),
+  invalidValueCase(nestedField(path, base), { ['a'.repeat(64)]: 'x' }, celRuleMatching('self.all(key,')),
+  invalidValueCase(
+    nestedField(path, base),
     Object.fromEntries(Array.from({ length: 33 }, (_, i) => [`a${i}`, 'x'])),
     'at most 32 items',
   ),
-  wrong(within(path, base), [], 'must be of type object: "array"'),
-  wrong(within(`${path}.size`, base), 'x'.repeat(1025), 'may not be more than 1024'),
-  wrong(within(`${path}.size`, base), 0, 'must be of type string: "integer"'),
+  invalidValueCase(nestedField(path, base), [], 'must be of type object: "array"'),
+  invalidValueCase(nestedField(`${path}.size`, base), 'x'.repeat(1025), 'may not be more than 1024'),
+  invalidValueCase(nestedField(`${path}.size`, base), 0, 'must be of type string: "integer"'),
 ];
 
-const uniqueHosts = rule('!(h in self.hosts[b])');
-const names = rule('name in self.hosts) &&');
+const uniqueHostsRule = celRuleMatching('!(h in self.hosts[b])');
+const requiredHostsRule = celRuleMatching('name in self.hosts) &&');
 
-const change = (what: string, was: object, is: object, says: Expected): WrongChange => ({
-  what,
-  spec: given({ ...byGateway, ...was }),
-  patch: given(is),
+const invalidUpdate = (
+  description: string,
+  before: object,
+  after: object,
+  expectedError: ExpectedValidationError,
+): InvalidUpdateCase => ({
+  description,
+  spec: publicSpec({ ...viaGateway, ...before }),
+  patch: publicSpec(after),
   field: 'spec.endpoints.public',
-  says,
+  expectedError,
 });
 
-export const endpoints: Field = {
-  mistakes: [
-    unknownIn('endpoints'),
-    wrong('endpoints', [], 'must be of type object: "array"'),
-    unknownIn({ path: 'endpoints.public', give: (value) => given({ ...byGateway, ...(value as object) }) }),
-    wrong('endpoints.public', [], 'must be of type object: "array"'),
-    wrong('endpoints.public', { domains: [domain] }, rule('has(self.ingress) || has(self.service)')),
-    ...[byGateway, byIngress, { ...byLoadBalancer, port: 80 }].map((method) =>
-      wrong(
+export const publicEndpointCases: FieldValidationCases = {
+  invalid: [
+    unknownFieldCase('endpoints'),
+    invalidValueCase('endpoints', [], 'must be of type object: "array"'),
+    unknownFieldCase({
+      path: 'endpoints.public',
+      toSpec: (value) => publicSpec({ ...viaGateway, ...(value as object) }),
+    }),
+    invalidValueCase('endpoints.public', [], 'must be of type object: "array"'),
+    invalidValueCase(
+      'endpoints.public',
+      { domains: [domain] },
+      celRuleMatching('has(self.ingress) || has(self.service)'),
+    ),
+    ...[viaGateway, viaIngress, { ...viaLoadBalancer, port: 80 }].map((method) =>
+      invalidValueCase(
         'endpoints.public',
         { ...method, hosts: { nova: [domain], glance: ['other.example.org', domain] } },
-        uniqueHosts,
+        uniqueHostsRule,
       ),
     ),
-    wrong('endpoints.public', { ...byIngress, hosts: { nova: [`glance.${domain}`] } }, uniqueHosts),
-    wrong('endpoints.public', { ...byService, port: 80 }, rule('!has(self.port) ||')),
-    wrong('endpoints.public', { ...byLoadBalancer, gateway }, names),
-    wrong(
+    invalidValueCase('endpoints.public', { ...viaIngress, hosts: { nova: [`glance.${domain}`] } }, uniqueHostsRule),
+    invalidValueCase('endpoints.public', { ...viaNodePort, port: 80 }, celRuleMatching('!has(self.port) ||')),
+    invalidValueCase('endpoints.public', { ...viaLoadBalancer, gateway }, requiredHostsRule),
+    invalidValueCase(
       'endpoints.public',
       { service: { type: 'LoadBalancer', apiAnnotations: { horizon: {} } } },
-      rule('self.service.apiAnnotations.all('),
+      celRuleMatching('self.service.apiAnnotations.all('),
     ),
-    ...[{ gateway }, { service: { type: 'NodePort' } }, { gateway, hosts: { keystone: [domain] } }].map((wanted) =>
-      wrong('endpoints.public', wanted, names),
+    ...[{ gateway }, { service: { type: 'NodePort' } }, { gateway, hosts: { keystone: [domain] } }].map(
+      (publicEndpoints) => invalidValueCase('endpoints.public', publicEndpoints, requiredHostsRule),
     ),
-    wrong('endpoints.public', { ...byGateway, hosts: { horizon: [domain] } }, rule('self.hosts.all(name, name in [')),
-    ...text(inList('domains[0]'), 190, notHosts, {}).mistakes,
-    wrong(within('domains'), hosts(5), 'at most 4 items'),
-    wrong(within('domains'), [], 'should have at least 1 items'),
-    wrong(within('domains'), domain, 'must be of type array: "string"'),
-    ...text(inList('hosts.nova[0]'), 190, [], {}).mistakes,
-    ...notHosts.map((name) =>
-      wrong(inList('hosts.nova[0]'), name, formatRule, { field: `spec.${place('hosts[nova][0]')}` }),
+    invalidValueCase(
+      'endpoints.public',
+      { ...viaGateway, hosts: { horizon: [domain] } },
+      celRuleMatching('self.hosts.all(name, name in ['),
     ),
-    wrong(within('hosts.nova'), hosts(5), 'at most 4 items'),
-    wrong(within('hosts.nova'), domain, 'must be of type array: "string"'),
-    wrong(within('hosts'), [], 'must be of type object: "array"'),
-    wrong(
-      within('hosts'),
+    ...stringFieldCases(listItem('domains[0]'), 190, invalidHosts, {}).invalid,
+    invalidValueCase(nestedField('domains'), hosts(5), 'at most 4 items'),
+    invalidValueCase(nestedField('domains'), [], 'should have at least 1 items'),
+    invalidValueCase(nestedField('domains'), domain, 'must be of type array: "string"'),
+    ...stringFieldCases(listItem('hosts.nova[0]'), 190, [], {}).invalid,
+    ...invalidHosts.map((name) =>
+      invalidValueCase(listItem('hosts.nova[0]'), name, stringFormatRule, {
+        field: `spec.${publicPath('hosts[nova][0]')}`,
+      }),
+    ),
+    invalidValueCase(nestedField('hosts.nova'), hosts(5), 'at most 4 items'),
+    invalidValueCase(nestedField('hosts.nova'), domain, 'must be of type array: "string"'),
+    invalidValueCase(nestedField('hosts'), [], 'must be of type object: "array"'),
+    invalidValueCase(
+      nestedField('hosts'),
       Object.fromEntries(hosts(7).map((name, i) => [`api${i}`, [name]])),
       `at most ${apis.length + 1} items`,
     ),
-    wrong(within('consoles'), 'yes', 'must be of type boolean: "string"'),
-    wrong(
+    invalidValueCase(nestedField('consoles'), 'yes', 'must be of type boolean: "string"'),
+    invalidValueCase(
       'endpoints.public',
       { gateway, consoles: true, hosts: Object.fromEntries(apis.map((name) => [name, [`${name}.example.org`]])) },
-      names,
+      requiredHostsRule,
     ),
-    ...choice(within('scheme'), ['https', 'http']).mistakes,
-    ...count(within('port'), 65_535, 1).mistakes,
+    ...enumFieldCases(nestedField('scheme'), ['https', 'http']).invalid,
+    ...integerFieldCases(nestedField('port'), 65_535, 1).invalid,
 
-    unknownIn({ path: place('gateway'), give: (value) => given(mergePatch(byGateway, { gateway: value })) }),
-    wrong(within('gateway'), [], 'must be of type object: "array"'),
-    wrong(within('gateway.name'), null, 'Required value'),
-    ...named('gateway.name', 63),
-    ...named('gateway.namespace', 63),
-    ...named('gateway.sectionName', 253),
-    wrong(within('gateway.backendTLS'), 'no', 'must be of type boolean: "string"'),
-
-    unknownIn({ path: place('ingress'), give: (value) => given(mergePatch(byIngress, { ingress: value })) }),
-    wrong(within('ingress', byIngress), [], 'must be of type object: "array"'),
-    ...named('ingress.className', 253, byIngress),
-    ...named('ingress.secretName', 253, byIngress),
-    ...annotations('ingress.annotations', byIngress),
-    wrong(within('ingress.waitForAddress', byIngress), 'no', 'must be of type boolean: "string"'),
-    wrong(within('ingress.waitForCertificate', byIngress), 'no', 'must be of type boolean: "string"'),
-    wrong(
-      within('ingress', byIngress),
-      { secretName: 'shared', annotations: { 'cert-manager.io/cluster-issuer': 'acme' } },
-      rule("'cert-manager.io/issuer' in self.annotations"),
-    ),
-
-    unknownIn({ path: place('service'), give: (value) => given(mergePatch(byService, { service: value })) }),
-    wrong(within('service', byService), [], 'must be of type object: "array"'),
-    wrong(within('service.type', byService), null, 'Required value'),
-    ...choice(within('service.type', byService), ['LoadBalancer', 'NodePort']).mistakes,
-    ...named('service.loadBalancerClass', 253, byService),
-    ...annotations('service.annotations', byService),
-    wrong(within('service.apiAnnotations', byService), [], 'must be of type object: "array"'),
-    wrong(within('service.apiAnnotations.nova', byService), { 'a b': 'x' }, rule('self.all(key,'), {
-      field: `spec.${place('service.apiAnnotations[nova]')}`,
+    unknownFieldCase({
+      path: publicPath('gateway'),
+      toSpec: (value) => publicSpec(mergePatch(viaGateway, { gateway: value })),
     }),
-    wrong(
-      within('service.apiAnnotations', byService),
+    invalidValueCase(nestedField('gateway'), [], 'must be of type object: "array"'),
+    invalidValueCase(nestedField('gateway.name'), null, 'Required value'),
+    ...invalidNames('gateway.name', 63),
+    ...invalidNames('gateway.namespace', 63),
+    ...invalidNames('gateway.sectionName', 253),
+    invalidValueCase(nestedField('gateway.backendTLS'), 'no', 'must be of type boolean: "string"'),
+
+    unknownFieldCase({
+      path: publicPath('ingress'),
+      toSpec: (value) => publicSpec(mergePatch(viaIngress, { ingress: value })),
+    }),
+    invalidValueCase(nestedField('ingress', viaIngress), [], 'must be of type object: "array"'),
+    ...invalidNames('ingress.className', 253, viaIngress),
+    ...invalidNames('ingress.secretName', 253, viaIngress),
+    ...invalidAnnotations('ingress.annotations', viaIngress),
+    invalidValueCase(nestedField('ingress.waitForAddress', viaIngress), 'no', 'must be of type boolean: "string"'),
+    invalidValueCase(nestedField('ingress.waitForCertificate', viaIngress), 'no', 'must be of type boolean: "string"'),
+    invalidValueCase(
+      nestedField('ingress', viaIngress),
+      { secretName: 'shared', annotations: { 'cert-manager.io/cluster-issuer': 'acme' } },
+      celRuleMatching("'cert-manager.io/issuer' in self.annotations"),
+    ),
+
+    unknownFieldCase({
+      path: publicPath('service'),
+      toSpec: (value) => publicSpec(mergePatch(viaNodePort, { service: value })),
+    }),
+    invalidValueCase(nestedField('service', viaNodePort), [], 'must be of type object: "array"'),
+    invalidValueCase(nestedField('service.type', viaNodePort), null, 'Required value'),
+    ...enumFieldCases(nestedField('service.type', viaNodePort), ['LoadBalancer', 'NodePort']).invalid,
+    ...invalidNames('service.loadBalancerClass', 253, viaNodePort),
+    ...invalidAnnotations('service.annotations', viaNodePort),
+    invalidValueCase(nestedField('service.apiAnnotations', viaNodePort), [], 'must be of type object: "array"'),
+    invalidValueCase(
+      nestedField('service.apiAnnotations.nova', viaNodePort),
+      { 'a b': 'x' },
+      celRuleMatching('self.all(key,'),
+      {
+        field: `spec.${publicPath('service.apiAnnotations[nova]')}`,
+      },
+    ),
+    invalidValueCase(
+      nestedField('service.apiAnnotations', viaNodePort),
       Object.fromEntries(hosts(17).map((name) => [name, {}])),
       'at most 16 items',
     ),
-    wrong(within('service.apiAnnotations.nova', byService), [], 'must be of type object: "array"'),
-    wrong(
-      within('service.apiAnnotations.nova', byService),
+    invalidValueCase(nestedField('service.apiAnnotations.nova', viaNodePort), [], 'must be of type object: "array"'),
+    invalidValueCase(
+      nestedField('service.apiAnnotations.nova', viaNodePort),
       Object.fromEntries(hosts(33).map((name) => [name, 'x'])),
       'at most 32 items',
     ),
-    wrong(within('service.apiAnnotations.nova.size', byService), 0, 'must be of type string: "integer"'),
-    wrong(within('service.apiAnnotations.nova.size', byService), 'x'.repeat(1025), 'may not be more than 1024'),
+    invalidValueCase(
+      nestedField('service.apiAnnotations.nova.size', viaNodePort),
+      0,
+      'must be of type string: "integer"',
+    ),
+    invalidValueCase(
+      nestedField('service.apiAnnotations.nova.size', viaNodePort),
+      'x'.repeat(1025),
+      'may not be more than 1024',
+    ),
   ],
-  changes: [
-    change('another domain', {}, { domains: ['other.example.org'] }, rule('oldSelf.domains[0]')),
-    change(
+  invalidUpdates: [
+    invalidUpdate('another domain', {}, { domains: ['other.example.org'] }, celRuleMatching('oldSelf.domains[0]')),
+    invalidUpdate(
       'another host of an API',
       { hosts: { nova: ['nova.example.org'] } },
       { hosts: { nova: ['compute.example.org'] } },
-      rule('oldSelf.hosts[name][0]'),
+      celRuleMatching('oldSelf.hosts[name][0]'),
     ),
   ],
-  full: {
-    public: { ...byGateway, hosts: { nova: ['compute.example.org'] }, scheme: 'http', port: 8080, consoles: true },
+  typical: {
+    public: { ...viaGateway, hosts: { nova: ['compute.example.org'] }, scheme: 'http', port: 8080, consoles: true },
   },
-  edge: {
+  boundary: {
     public: {
       hosts: Object.fromEntries([...apis, 'novnc'].map((name) => [name, hosts(4).map((host) => `${name}-${host}`)])),
       port: 65_535,
@@ -189,10 +229,10 @@ export const endpoints: Field = {
       },
     },
   },
-  takes: [
+  valid: [
     {
-      what: 'an Ingress',
-      spec: given({
+      description: 'an Ingress',
+      spec: publicSpec({
         domains: [domain],
         ingress: {
           waitForAddress: false,
@@ -203,20 +243,20 @@ export const endpoints: Field = {
         },
       }),
     },
-    { what: 'a LoadBalancer without any name', spec: given({ service: { type: 'LoadBalancer' } }) },
-    { what: 'two exposure methods', spec: given({ ...byGateway, ...byIngress }) },
+    { description: 'a LoadBalancer without any name', spec: publicSpec({ service: { type: 'LoadBalancer' } }) },
+    { description: 'two exposure methods', spec: publicSpec({ ...viaGateway, ...viaIngress }) },
     {
-      what: 'one host for APIs on separate ports',
-      spec: given({ ...byLoadBalancer, hosts: { nova: [domain], glance: [domain] } }),
+      description: 'one host for APIs on separate ports',
+      spec: publicSpec({ ...viaLoadBalancer, hosts: { nova: [domain], glance: [domain] } }),
     },
-    { what: 'nobody let in', spec: { endpoints: {} } },
+    { description: 'nobody let in', spec: { endpoints: {} } },
   ],
-  grows: [
+  validUpdates: [
     {
-      what: 'a new domain before the present one',
-      spec: given(byGateway),
-      patch: given({ domains: ['new.example.org', domain] }),
+      description: 'a new domain before the present one',
+      spec: publicSpec(viaGateway),
+      patch: publicSpec({ domains: ['new.example.org', domain] }),
     },
-    { what: 'no way in any more', spec: given(byGateway), patch: { endpoints: {} } },
+    { description: 'no way in any more', spec: publicSpec(viaGateway), patch: { endpoints: {} } },
   ],
 };

@@ -1,296 +1,338 @@
 import {
-  also,
-  choice,
-  count,
-  type Field,
-  flag,
-  group,
-  type Mistake,
-  never,
-  notDone,
-  rule,
-  type Taken,
-  text,
-  wrong,
+  withInvalidCases,
+  enumFieldCases,
+  integerFieldCases,
+  type FieldValidationCases,
+  unsupportedFlagCases,
+  objectFieldCases,
+  type InvalidSpecCase,
+  unsupportedFieldCases,
+  unsupportedValueCase,
+  celRuleMatching,
+  type ValidSpecCase,
+  stringFieldCases,
+  invalidValueCase,
 } from './field.ts';
-import { endpoints } from './endpoints.ts';
-import { extraConfig } from './extra-config.ts';
+import { publicEndpointCases } from './endpoints.ts';
+import { extraConfigCases } from './extra-config.ts';
 import {
-  certificateOptions,
-  issuerRef,
-  immutable,
-  networkPolicy,
-  nodeRollout,
-  ofSeveral,
-  release,
-  secret,
-  storage,
+  certificateOptionCases,
+  issuerRefCases,
+  withImmutabilityCases,
+  networkPolicyCases,
+  nodeRolloutCases,
+  multiImageFieldCases,
+  releaseFieldCases,
+  secretNameCases,
+  storageFieldCases,
 } from './shared.ts';
 
 /** What is a kind's own, or other than in `shared`. */
-export interface Own {
-  readonly longestName?: number;
+export interface KindValidationCases {
+  readonly maxNameLength?: number;
   /** The least that a spec has to say. */
   readonly minimal?: object;
-  readonly fields: Readonly<Record<string, Field>>;
-  readonly mistakes?: readonly Mistake[];
+  readonly fields: Readonly<Record<string, FieldValidationCases>>;
+  readonly invalid?: readonly InvalidSpecCase[];
   /** Specs that are admitted besides. */
-  readonly takes?: readonly Taken[];
+  readonly valid?: readonly ValidSpecCase[];
 }
 
-const letters = ['', '1st', 'One', 'one-', 'a_b'];
+const invalidNames = ['', '1st', 'One', 'one-', 'a_b'];
 
-const oneReplica: Field = {
-  ...also(count('replicas', 32), notDone('replicas', 2, rule('self.replicas <= 1'))),
-  full: 1,
-  edge: 1,
+const oneReplica: FieldValidationCases = {
+  ...withInvalidCases(
+    integerFieldCases('replicas', 32),
+    unsupportedValueCase('replicas', 2, celRuleMatching('self.replicas <= 1')),
+  ),
+  typical: 1,
+  boundary: 1,
 };
-const oneMember = (name: string): Field => ({
-  ...also(count(name, 5), notDone(name, 3, rule('self.enableRaftClustering || ('))),
-  full: 1,
-  edge: 1,
+const oneMember = (name: string): FieldValidationCases => ({
+  ...withInvalidCases(
+    integerFieldCases(name, 5),
+    unsupportedValueCase(name, 3, celRuleMatching('self.enableRaftClustering || (')),
+  ),
+  typical: 1,
+  boundary: 1,
 });
 
-const lifetime = (section: string, key: string, value: string): Mistake => ({
-  what: `the option ${key} of [${section}] with ${value}`,
+const invalidTokenLifetime = (section: string, key: string, value: string): InvalidSpecCase => ({
+  description: `the option ${key} of [${section}] with ${value}`,
   spec: { extraConfig: [{ file: 'keystone.conf', section, key, value }] },
   field: 'spec.extraConfig[0]',
-  says: rule("'allow_expired_window'"),
+  expectedError: celRuleMatching("'allow_expired_window'"),
 });
 
 /** A choice of which this version does the first only. */
-function firstOnly(name: string, values: readonly string[]): Field {
-  const says = rule(`self.${name} == '${values[0]}'`);
-  return also(choice(name, values), ...values.slice(1).map((value) => notDone(name, value, says)));
+function onlyFirstValueSupported(name: string, values: readonly string[]): FieldValidationCases {
+  const expectedError = celRuleMatching(`self.${name} == '${values[0]}'`);
+  return withInvalidCases(
+    enumFieldCases(name, values),
+    ...values.slice(1).map((value) => unsupportedValueCase(name, value, expectedError)),
+  );
 }
 
 /** Fields of a server that may be a cluster, which the field `by` says. */
-function storedBy(by: string): Readonly<Record<string, Field>> {
+function clusterableServerFields(clusterFlag: string): Readonly<Record<string, FieldValidationCases>> {
   return {
     replicas: {
-      ...also(
-        count('replicas', 5),
-        notDone('replicas', 3, rule(`self.${by} || !has(self.replicas) || self.replicas <= 1`)),
+      ...withInvalidCases(
+        integerFieldCases('replicas', 5),
+        unsupportedValueCase(
+          'replicas',
+          3,
+          celRuleMatching(`self.${clusterFlag} || !has(self.replicas) || self.replicas <= 1`),
+        ),
       ),
-      full: 1,
-      edge: 1,
+      typical: 1,
+      boundary: 1,
     },
-    [by]: lasting(by),
+    [clusterFlag]: enableOnlyFlag(clusterFlag),
     spread,
   };
 }
 
 /** One that may be switched on, and not off. */
-function lasting(name: string): Field {
-  const off = { what: `${name} that is to be off again`, spec: { [name]: true }, patch: { [name]: false } };
+function enableOnlyFlag(name: string): FieldValidationCases {
+  const disable = { description: `${name} that is to be off again`, spec: { [name]: true }, patch: { [name]: false } };
   return {
-    mistakes: [wrong(name, 'yes', 'must be of type boolean: "string"')],
-    changes: [{ ...off, field: 'spec', says: rule(`!oldSelf.${name}`) }],
-    full: false,
-    edge: true,
+    invalid: [invalidValueCase(name, 'yes', 'must be of type boolean: "string"')],
+    invalidUpdates: [{ ...disable, field: 'spec', expectedError: celRuleMatching(`!oldSelf.${name}`) }],
+    typical: false,
+    boundary: true,
   };
 }
 
-function clusters(by: string, cluster: string): Pick<Own, 'mistakes' | 'takes'> {
-  const of = (replicas: number) => ({ what: `${cluster} of ${replicas}`, spec: { [by]: true, replicas } });
+function clusterSizeCases(clusterFlag: string, cluster: string): Pick<KindValidationCases, 'invalid' | 'valid'> {
+  const clusterOf = (replicas: number) => ({
+    description: `${cluster} of ${replicas}`,
+    spec: { [clusterFlag]: true, replicas },
+  });
   return {
-    mistakes: [2, 4].map((replicas) => ({
-      ...of(replicas),
+    invalid: [2, 4].map((replicas) => ({
+      ...clusterOf(replicas),
       field: 'spec',
-      says: rule('self.replicas in [0, 1, 3, 5]'),
+      expectedError: celRuleMatching('self.replicas in [0, 1, 3, 5]'),
     })),
-    takes: [0, 3, 5].map(of),
+    valid: [0, 3, 5].map(clusterOf),
   };
 }
 
-const spread = choice('spread', ['Required', 'Preferred']);
+const spread = enumFieldCases('spread', ['Required', 'Preferred']);
 
-export const ownOf: Readonly<Record<string, Own>> = {
+export const validationCasesByKind: Readonly<Record<string, KindValidationCases>> = {
   MariaDB: {
-    fields: { ...storedBy('galeraEnabled'), backupMaxAgeHours: count('backupMaxAgeHours', 8760, 1) },
-    ...clusters('galeraEnabled', 'a Galera cluster'),
+    fields: {
+      ...clusterableServerFields('galeraEnabled'),
+      backupMaxAgeHours: integerFieldCases('backupMaxAgeHours', 8760, 1),
+    },
+    ...clusterSizeCases('galeraEnabled', 'a Galera cluster'),
   },
   RabbitMQ: {
-    fields: storedBy('clusterEnabled'),
-    ...clusters('clusterEnabled', 'a cluster of brokers'),
+    fields: clusterableServerFields('clusterEnabled'),
+    ...clusterSizeCases('clusterEnabled', 'a cluster of brokers'),
   },
   Memcached: {
     fields: { replicas: oneReplica },
   },
   OVNNetwork: {
     fields: {
-      image: ofSeveral('ovn-nb-db-server'),
+      image: multiImageFieldCases('ovn-nb-db-server'),
       northboundDBReplicas: oneMember('northboundDBReplicas'),
       southboundDBReplicas: oneMember('southboundDBReplicas'),
-      northdReplicas: count('northdReplicas', 9),
-      dbStorage: storage('dbStorage'),
-      enableRaftClustering: lasting('enableRaftClustering'),
+      northdReplicas: integerFieldCases('northdReplicas', 9),
+      dbStorage: storageFieldCases('dbStorage'),
+      enableRaftClustering: enableOnlyFlag('enableRaftClustering'),
       spread,
-      openVSwitchUpdateStrategy: choice('openVSwitchUpdateStrategy', ['RollingUpdate', 'OnDelete']),
-      sharedWithCNI: flag('sharedWithCNI'),
-      externalNorthboundDB: never(
-        text('externalNorthboundDB', 255, ['', 'ovn.example.com', 'udp:ovn:6641', 'tcp:'], {}),
+      openVSwitchUpdateStrategy: enumFieldCases('openVSwitchUpdateStrategy', ['RollingUpdate', 'OnDelete']),
+      sharedWithCNI: unsupportedFlagCases('sharedWithCNI'),
+      externalNorthboundDB: unsupportedFieldCases(
+        stringFieldCases('externalNorthboundDB', 255, ['', 'ovn.example.com', 'udp:ovn:6641', 'tcp:'], {}),
         'externalNorthboundDB',
         'tcp:ovn.example.com:6641',
       ),
     },
-    mistakes: ['northboundDBReplicas', 'southboundDBReplicas'].map((name) => ({
-      what: `a cluster with 4 ${name}`,
+    invalid: ['northboundDBReplicas', 'southboundDBReplicas'].map((name) => ({
+      description: `a cluster with 4 ${name}`,
       spec: { enableRaftClustering: true, [name]: 4 },
       field: 'spec',
-      says: rule('DBReplicas in [0, 1, 3, 5]'),
+      expectedError: celRuleMatching('DBReplicas in [0, 1, 3, 5]'),
     })),
-    takes: [
+    valid: [
       {
-        what: 'clusters of three',
+        description: 'clusters of three',
         spec: { enableRaftClustering: true, northboundDBReplicas: 3, southboundDBReplicas: 3 },
       },
     ],
   },
   Keystone: {
     fields: {
-      fernetKeyRotationInterval: count('fernetKeyRotationInterval', 8760, 1),
-      extraConfig: also(
-        extraConfig('keystone.conf'),
-        lifetime('token', 'expiration', '1h'),
-        lifetime('Token', 'expiration', '99999999'),
-        lifetime('token', 'allow_expired_window', ''),
+      fernetKeyRotationInterval: integerFieldCases('fernetKeyRotationInterval', 8760, 1),
+      extraConfig: withInvalidCases(
+        extraConfigCases('keystone.conf'),
+        invalidTokenLifetime('token', 'expiration', '1h'),
+        invalidTokenLifetime('Token', 'expiration', '99999999'),
+        invalidTokenLifetime('token', 'allow_expired_window', ''),
       ),
     },
   },
   Glance: {
     fields: {
       replicas: oneReplica,
-      storageType: firstOnly('storageType', ['pvc', 'ceph', 'swift']),
-      cephPoolName: never(text('cephPoolName', 64, ['', 'a b', '-a', 'a/b'], {}), 'cephPoolName', 'images'),
+      storageType: onlyFirstValueSupported('storageType', ['pvc', 'ceph', 'swift']),
+      cephPoolName: unsupportedFieldCases(
+        stringFieldCases('cephPoolName', 64, ['', 'a b', '-a', 'a/b'], {}),
+        'cephPoolName',
+        'images',
+      ),
     },
   },
   Neutron: {
     fields: {
-      image: ofSeveral('neutron-server'),
-      mechanism: firstOnly('mechanism', ['ovn', 'ovs']),
-      externalBridge: also(
-        text('externalBridge', 15, letters, { full: 'br-provider', edge: `br-${'z'.repeat(12)}` }),
-        ...['cni0', 'docker0', 'br0', 'br-int', 'br-0123456789ab'].map((own) =>
-          wrong('externalBridge', own, rule("'^br-'")),
+      image: multiImageFieldCases('neutron-server'),
+      mechanism: onlyFirstValueSupported('mechanism', ['ovn', 'ovs']),
+      externalBridge: withInvalidCases(
+        stringFieldCases('externalBridge', 15, invalidNames, {
+          typical: 'br-provider',
+          boundary: `br-${'z'.repeat(12)}`,
+        }),
+        ...['cni0', 'docker0', 'br0', 'br-int', 'br-0123456789ab'].map((reservedName) =>
+          invalidValueCase('externalBridge', reservedName, celRuleMatching("'^br-'")),
         ),
       ),
-      tunnelType: firstOnly('tunnelType', ['geneve', 'vxlan', 'gre']),
-      novaMetadataHost: text('novaMetadataHost', 253, ['', 'http://nova', 'nova metadata', '-nova', 'nova_metadata'], {
-        full: '2001:db8::1',
-        edge: 'a'.repeat(253),
-      }),
+      tunnelType: onlyFirstValueSupported('tunnelType', ['geneve', 'vxlan', 'gre']),
+      novaMetadataHost: stringFieldCases(
+        'novaMetadataHost',
+        253,
+        ['', 'http://nova', 'nova metadata', '-nova', 'nova_metadata'],
+        {
+          typical: '2001:db8::1',
+          boundary: 'a'.repeat(253),
+        },
+      ),
     },
   },
   Nova: {
     fields: {
-      image: ofSeveral('nova-api'),
-      virtType: choice('virtType', ['kvm', 'qemu', 'fake'], 'fake'),
-      cellName: immutable(
-        also(
-          text('cellName', 32, letters, {
-            full: 'my-cell',
-            edge: 'a'.repeat(32),
+      image: multiImageFieldCases('nova-api'),
+      virtType: enumFieldCases('virtType', ['kvm', 'qemu', 'fake'], 'fake'),
+      cellName: withImmutabilityCases(
+        withInvalidCases(
+          stringFieldCases('cellName', 32, invalidNames, {
+            typical: 'my-cell',
+            boundary: 'a'.repeat(32),
           }),
-          notDone('cellName', 'cell0', rule("self.cellName != 'cell0'")),
+          unsupportedValueCase('cellName', 'cell0', celRuleMatching("self.cellName != 'cell0'")),
         ),
         'cellName',
       ),
-      computeReplicas: also(
-        count({ path: 'computeReplicas', give: (value) => ({ virtType: 'fake', computeReplicas: value }) }, 32),
+      computeReplicas: withInvalidCases(
+        integerFieldCases(
+          { path: 'computeReplicas', toSpec: (value) => ({ virtType: 'fake', computeReplicas: value }) },
+          32,
+        ),
         ...[{}, { virtType: 'qemu' }].map((spec) => ({
-          what: `computeReplicas with ${JSON.stringify(spec)}`,
+          description: `computeReplicas with ${JSON.stringify(spec)}`,
           spec: { ...spec, computeReplicas: 1 },
           field: 'spec',
-          says: rule('!has(self.computeReplicas)'),
+          expectedError: celRuleMatching('!has(self.computeReplicas)'),
         })),
       ),
-      nodeRollout: also(nodeRollout, {
-        what: 'nodeRollout with the fake driver',
+      nodeRollout: withInvalidCases(nodeRolloutCases, {
+        description: 'nodeRollout with the fake driver',
         spec: { virtType: 'fake', nodeRollout: {} },
         field: 'spec',
-        says: rule('!has(self.nodeRollout)'),
+        expectedError: celRuleMatching('!has(self.nodeRollout)'),
       }),
-      ephemeralStorage: firstOnly('ephemeralStorage', ['local', 'ceph']),
+      ephemeralStorage: onlyFirstValueSupported('ephemeralStorage', ['local', 'ceph']),
     },
   },
   OpenStackControlPlane: {
-    longestName: 20,
+    maxNameLength: 20,
     minimal: { ovnNetwork: {} },
     fields: {
-      release,
+      release: releaseFieldCases,
       availability: {
-        ...choice('availability', ['Single', 'HA']),
-        changes: [
+        ...enumFieldCases('availability', ['Single', 'HA']),
+        invalidUpdates: [
           {
-            what: 'a cloud of clusters that is to have single servers again',
+            description: 'a cloud of clusters that is to have single servers again',
             spec: { availability: 'HA' },
             patch: { availability: 'Single' },
             field: 'spec',
-            says: rule('oldSelf.availability'),
+            expectedError: celRuleMatching('oldSelf.availability'),
           },
         ],
       },
-      storageBackend: firstOnly('storageBackend', ['pvc', 'ceph', 'lvm']),
-      networkBackend: firstOnly('networkBackend', ['ovn', 'ovs']),
-      endpoints,
-      networkPolicy: also(networkPolicy, {
-        what: 'computes on nodes that nothing lets in',
+      storageBackend: onlyFirstValueSupported('storageBackend', ['pvc', 'ceph', 'lvm']),
+      networkBackend: onlyFirstValueSupported('networkBackend', ['ovn', 'ovs']),
+      endpoints: publicEndpointCases,
+      networkPolicy: withInvalidCases(networkPolicyCases, {
+        description: 'computes on nodes that nothing lets in',
         spec: { networkPolicy: {}, nova: { virtType: 'qemu' } },
         field: 'spec',
-        says: rule('self.networkPolicy.nodeCIDRs'),
+        expectedError: celRuleMatching('self.networkPolicy.nodeCIDRs'),
       }),
-      tls: group('tls', {
+      tls: objectFieldCases('tls', {
         enabled: {
-          mistakes: [wrong('tls.enabled', 'yes', 'must be of type boolean: "string"')],
-          full: true,
-          edge: false,
+          invalid: [invalidValueCase('tls.enabled', 'yes', 'must be of type boolean: "string"')],
+          typical: true,
+          boundary: false,
         },
-        caSecretName: secret('tls.caSecretName'),
-        issuerRef,
-        certificate: certificateOptions({}),
+        caSecretName: secretNameCases('tls.caSecretName'),
+        issuerRef: issuerRefCases,
+        certificate: certificateOptionCases({}),
       }),
     },
-    mistakes: [
-      { what: 'no spec', field: 'spec', says: 'Required value' },
+    invalid: [
+      { description: 'no spec', field: 'spec', expectedError: 'Required value' },
       ...[
         { mariadb: { replicas: 3 } },
         { rabbitmq: { replicas: 3 } },
         { ovnNetwork: { northboundDBReplicas: 3 } },
         { ovnNetwork: { southboundDBReplicas: 5 } },
       ].map((spec) => ({
-        what: `${JSON.stringify(spec)} without high availability`,
+        description: `${JSON.stringify(spec)} without high availability`,
         spec,
         field: 'spec',
-        says: rule('self.mariadb.replicas <= 1'),
+        expectedError: celRuleMatching('self.mariadb.replicas <= 1'),
       })),
       ...[{ mariadb: { replicas: 2 } }, { rabbitmq: { replicas: 4 } }].map((spec) => ({
-        what: `${JSON.stringify(spec)}, an even number`,
+        description: `${JSON.stringify(spec)}, an even number`,
         spec: { availability: 'HA', ...spec },
         field: 'spec',
-        says: rule('self.mariadb.replicas in [0, 1, 3, 5]'),
+        expectedError: celRuleMatching('self.mariadb.replicas in [0, 1, 3, 5]'),
       })),
       {
-        what: 'four members of a database of OVN',
+        description: 'four members of a database of OVN',
         spec: { availability: 'HA', ovnNetwork: { northboundDBReplicas: 4 } },
         field: 'spec.ovnNetwork',
-        says: rule('DBReplicas in [0, 1, 3, 5]'),
+        expectedError: celRuleMatching('DBReplicas in [0, 1, 3, 5]'),
       },
-      { what: 'null as spec', spec: null, field: 'spec', says: 'Required value' },
+      { description: 'null as spec', spec: null, field: 'spec', expectedError: 'Required value' },
       ...[{ ovnNetwork: null }, { ovnNetwork: null, networkBackend: 'ovn', neutron: {} }].map((spec) => ({
-        what: `${JSON.stringify(spec)}: no OVN at all`,
+        description: `${JSON.stringify(spec)}: no OVN at all`,
         spec,
         field: 'spec',
-        says: rule("self.networkBackend != 'ovn'"),
+        expectedError: celRuleMatching("self.networkBackend != 'ovn'"),
       })),
-      wrong('neutron.ovnRef', 'my-ovn', rule('!has(self.ovnNetwork) || !has(self.neutron.ovnRef)'), {
-        what: 'two OVNs',
-        field: 'spec',
-      }),
+      invalidValueCase(
+        'neutron.ovnRef',
+        'my-ovn',
+        celRuleMatching('!has(self.ovnNetwork) || !has(self.neutron.ovnRef)'),
+        {
+          description: 'two OVNs',
+          field: 'spec',
+        },
+      ),
     ],
-    takes: [
-      { what: 'an OVN that is there already', spec: { ovnNetwork: null, neutron: { ovnRef: 'my-ovn' } } },
-      { what: 'null for every block', spec: { mariadb: null, keystone: null, neutron: null, nova: null, tls: null } },
+    valid: [
+      { description: 'an OVN that is there already', spec: { ovnNetwork: null, neutron: { ovnRef: 'my-ovn' } } },
+      {
+        description: 'null for every block',
+        spec: { mariadb: null, keystone: null, neutron: null, nova: null, tls: null },
+      },
     ],
   },
 };

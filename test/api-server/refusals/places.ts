@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../../src/kube/object.ts';
 import type { CelRule } from '../../support/cel-rules.ts';
 
-export interface Schema {
+export interface OpenApiSchema {
   readonly type?: string;
   readonly enum?: readonly string[];
   readonly maxLength?: number;
@@ -10,9 +10,9 @@ export interface Schema {
   readonly minimum?: number;
   readonly maximum?: number;
   readonly required?: readonly string[];
-  readonly properties?: Readonly<Record<string, Schema>>;
-  readonly items?: Schema;
-  readonly additionalProperties?: Schema;
+  readonly properties?: Readonly<Record<string, OpenApiSchema>>;
+  readonly items?: OpenApiSchema;
+  readonly additionalProperties?: OpenApiSchema;
   readonly 'x-kubernetes-validations'?: readonly {
     readonly rule: string;
     readonly message?: string;
@@ -22,52 +22,52 @@ export interface Schema {
 }
 
 /** A field of a kind's schema, and all that can be held against what is written there. */
-export interface Place {
+export interface FieldConstraints {
   /** `spec.tolerations[].key`; `*` stands for any key of a map. */
   readonly path: string;
   /** A leaf, a list or a map: something that a resource gives. */
-  readonly isGiven: boolean;
+  readonly isValueField: boolean;
   /** How the complaints read. */
-  readonly complaints: readonly string[];
+  readonly errorMessages: readonly string[];
   readonly rules: readonly CelRule[];
 }
 
 /** Everything of a definition's schema at which a resource can be refused. */
-export function placesOf(definition: KubeObject): Place[] {
-  const root = schemaOf(definition);
+export function listFieldConstraints(crd: KubeObject): FieldConstraints[] {
+  const root = getCrdSchema(crd);
   const onRoot = (root['x-kubernetes-validations'] ?? []).map(({ rule, fieldPath = '', ...messages }) => ({
     path: fieldPath.slice(1),
-    isGiven: false,
-    complaints: [],
+    isValueField: false,
+    errorMessages: [],
     rules: [{ expression: rule, ...messages }],
   }));
   return [...onRoot, ...walk(root.properties?.['spec'] ?? {}, 'spec')];
 }
 
-export function schemaOf(definition: KubeObject): Schema {
-  const { spec } = definition as unknown as { spec: { versions: [{ schema: { openAPIV3Schema: Schema } }] } };
+export function getCrdSchema(crd: KubeObject): OpenApiSchema {
+  const { spec } = crd as unknown as { spec: { versions: [{ schema: { openAPIV3Schema: OpenApiSchema } }] } };
   return spec.versions[0].schema.openAPIV3Schema;
 }
 
-function walk(schema: Schema, path: string): Place[] {
+function walk(schema: OpenApiSchema, path: string): FieldConstraints[] {
   const { properties, items, additionalProperties, required } = schema;
-  const place = {
+  const constraints = {
     path,
-    isGiven: properties === undefined,
-    complaints: complaintsIn(schema),
+    isValueField: properties === undefined,
+    errorMessages: errorMessagesOf(schema),
     rules: (schema['x-kubernetes-validations'] ?? []).map(({ rule, ...messages }) => ({
       expression: rule,
       ...messages,
     })),
   };
-  const unknown = { ...NOTHING, path: `${path}.*`, complaints: ['unknown field'] };
+  const unknown = { ...NO_CONSTRAINTS, path: `${path}.*`, errorMessages: ['unknown field'] };
   const missing = (required ?? []).map((name) => ({
-    ...NOTHING,
+    ...NO_CONSTRAINTS,
     path: `${path}.${name}`,
-    complaints: ['Required value'],
+    errorMessages: ['Required value'],
   }));
   return [
-    place,
+    constraints,
     ...(properties === undefined ? [] : [unknown]),
     ...missing,
     ...Object.entries(properties ?? {}).flatMap(([name, value]) => walk(value, `${path}.${name}`)),
@@ -76,10 +76,10 @@ function walk(schema: Schema, path: string): Place[] {
   ];
 }
 
-const NOTHING = { isGiven: false, rules: [] };
+const NO_CONSTRAINTS = { isValueField: false, rules: [] };
 
 /** Omits patterns, because each of them has an equivalent CEL rule. */
-function complaintsIn(schema: Schema): string[] {
+function errorMessagesOf(schema: OpenApiSchema): string[] {
   const { type, minimum, maximum, maxLength, maxItems, maxProperties } = schema;
   const all: readonly (readonly [unknown, string])[] = [
     [type, `of type ${type}`],
@@ -89,28 +89,28 @@ function complaintsIn(schema: Schema): string[] {
     [maxItems ?? maxProperties, `at most ${maxItems ?? maxProperties} items`],
     [schema.enum, `supported values: ${schema.enum?.map((value) => `"${value}"`).join(', ')}`],
   ];
-  return all.filter(([bound]) => bound !== undefined).map(([, complaint]) => complaint);
+  return all.filter(([bound]) => bound !== undefined).map(([, message]) => message);
 }
 
 /** The paths of all that a spec gives, lists and maps themselves included. */
-export function pathsIn(value: unknown, path: string): string[] {
-  if (Array.isArray(value)) return [path, ...value.flatMap((item) => pathsIn(item, `${path}[]`))];
+export function listFieldPaths(value: unknown, path: string): string[] {
+  if (Array.isArray(value)) return [path, ...value.flatMap((item) => listFieldPaths(item, `${path}[]`))];
   if (typeof value !== 'object' || value === null) return [path];
   return [
     path,
-    ...Object.entries(value).flatMap(([name, inner]) => pathsIn(inner, `${path}.${name.replaceAll('.', '_')}`)),
+    ...Object.entries(value).flatMap(([name, inner]) => listFieldPaths(inner, `${path}.${name.replaceAll('.', '_')}`)),
   ];
 }
 
 /** `spec.tolerations[0].key` is at `spec.tolerations[].key`; the key of a map is in brackets where a rule refuses. */
-export function isAt(field: string, path: string): boolean {
+export function matchesSchemaPath(field: string, path: string): boolean {
   const names = field
     .replaceAll(/\[\d+\]/g, '[]')
     .replaceAll(/\[([^[\]]+)\]/g, '.$1')
     .split('.');
-  const wanted = path.split('.');
+  const patternNames = path.split('.');
   return (
-    names.length === wanted.length &&
-    wanted.every((name, index) => name === names[index] || name === names[index]?.replace(/^[^[]*/, '*'))
+    names.length === patternNames.length &&
+    patternNames.every((name, index) => name === names[index] || name === names[index]?.replace(/^[^[]*/, '*'))
   );
 }

@@ -1,228 +1,254 @@
 import {
-  also,
-  at,
-  choice,
-  count,
-  type Expected,
-  type Field,
-  group,
-  long,
-  type Mistake,
-  taking,
-  quantity,
-  rule,
-  text,
-  unknownIn,
-  wrong,
+  withInvalidCases,
+  nestAtPath,
+  enumFieldCases,
+  integerFieldCases,
+  type ExpectedValidationError,
+  type FieldValidationCases,
+  objectFieldCases,
+  oversizedString,
+  type InvalidSpecCase,
+  withValidValues,
+  quantityFieldCases,
+  celRuleMatching,
+  stringFieldCases,
+  unknownFieldCase,
+  invalidValueCase,
 } from './field.ts';
-import { nodeSelector, resources, tolerations } from './placement.ts';
+import { nodeSelectorCases, resourceRequirementsCases, tolerationCases } from './placement.ts';
 
 const digest = `sha256:${'0'.repeat(64)}`;
 
 /** Mistakes in what every kind has. */
-export const inEvery: readonly Mistake[] = [
+export const commonInvalidSpecCases: readonly InvalidSpecCase[] = [
   ...['repicas', '__proto__', 'template'].map((name) => ({
-    what: `a field ${name}`,
+    description: `a field ${name}`,
     spec: { [name]: {} },
     field: `spec.${name}`,
-    says: 'unknown field',
+    expectedError: 'unknown field',
   })),
-  { what: 'a list as spec', spec: [], field: 'spec', says: 'must be of type object: "array"' },
+  { description: 'a list as spec', spec: [], field: 'spec', expectedError: 'must be of type object: "array"' },
 ];
 
 /** Mistakes in a name of which there may be `most` characters. */
-export function inNames(most: number): readonly Mistake[] {
-  const bad = ['a'.repeat(most + 1), 'my.cloud', '1st', 'Cloud', 'cloud-'];
-  return bad.map((name) => ({
-    what: `the name ${name}`,
+export function invalidNameCases(maxLength: number): readonly InvalidSpecCase[] {
+  const invalidValues = ['a'.repeat(maxLength + 1), 'my.cloud', '1st', 'Cloud', 'cloud-'];
+  return invalidValues.map((name) => ({
+    description: `the name ${name}`,
     metadata: { name },
     spec: {},
     field: 'metadata.name',
-    says: rule(`self.metadata.name.size() <= ${most}`),
+    expectedError: celRuleMatching(`self.metadata.name.size() <= ${maxLength}`),
   }));
 }
 
-export const secret = (path: string): Field =>
-  text(path, 63, ['', 'Mine', 'a..b', 'vault/admin'], {
-    full: '0-my.own',
-    edge: 'a'.repeat(63),
+export const secretNameCases = (path: string): FieldValidationCases =>
+  stringFieldCases(path, 63, ['', 'Mine', 'a..b', 'vault/admin'], {
+    typical: '0-my.own',
+    boundary: 'a'.repeat(63),
   });
 
-const ofIssuer = (field: string) => ({
+const issuerField = (field: string) => ({
   path: `tls.issuerRef.${field}`,
-  give: (value: unknown) => ({ tls: { issuerRef: { name: 'site', [field]: value } } }),
+  toSpec: (value: unknown) => ({ tls: { issuerRef: { name: 'site', [field]: value } } }),
 });
 
-export const issuerRef: Field = group(
+export const issuerRefCases: FieldValidationCases = objectFieldCases(
   'tls.issuerRef',
   {
-    name: text(ofIssuer('name'), 253, ['', 'My', 'a b'], {
-      full: 'site',
-      edge: 'a'.repeat(253),
+    name: stringFieldCases(issuerField('name'), 253, ['', 'My', 'a b'], {
+      typical: 'site',
+      boundary: 'a'.repeat(253),
     }),
-    kind: text(ofIssuer('kind'), 63, ['', 'issuer'], {
-      full: 'ClusterIssuer',
-      edge: 'A'.repeat(63),
+    kind: stringFieldCases(issuerField('kind'), 63, ['', 'issuer'], {
+      typical: 'ClusterIssuer',
+      boundary: 'A'.repeat(63),
     }),
-    group: text(ofIssuer('group'), 253, ['', 'cert-manager.io/v1'], {
-      full: 'example.org',
-      edge: 'a'.repeat(253),
+    group: stringFieldCases(issuerField('group'), 253, ['', 'cert-manager.io/v1'], {
+      typical: 'example.org',
+      boundary: 'a'.repeat(253),
     }),
   },
-  [wrong('tls.issuerRef', {}, 'Required value', { field: 'spec.tls.issuerRef.name' })],
+  [invalidValueCase('tls.issuerRef', {}, 'Required value', { field: 'spec.tls.issuerRef.name' })],
 );
 
 /** `tls.certificate`. `required` holds the other fields of `tls` that the kind requires. */
-export function certificateOptions(required: object): Field {
-  const spot = (field: string, wrap = (value: unknown) => value) => ({
+export function certificateOptionCases(required: object): FieldValidationCases {
+  const locate = (field: string, wrap = (value: unknown) => value) => ({
     path: `tls.certificate${field}`,
-    give: (value: unknown) => ({ tls: { ...required, ...at(`certificate${field}`, wrap(value)) } }),
+    toSpec: (value: unknown) => ({ tls: { ...required, ...nestAtPath(`certificate${field}`, wrap(value)) } }),
   });
-  const values = (name: string, item: Field): Field => ({
-    mistakes: [
-      ...item.mistakes,
-      wrong(spot(`.subject.${name}`), 'a', 'must be of type array: "string"'),
-      wrong(spot(`.subject.${name}`), [], 'should have at least 1 items'),
-      wrong(spot(`.subject.${name}`), Array(5).fill(item.full), 'must have at most 4 items'),
+  const values = (name: string, item: FieldValidationCases): FieldValidationCases => ({
+    invalid: [
+      ...item.invalid,
+      invalidValueCase(locate(`.subject.${name}`), 'a', 'must be of type array: "string"'),
+      invalidValueCase(locate(`.subject.${name}`), [], 'should have at least 1 items'),
+      invalidValueCase(locate(`.subject.${name}`), Array(5).fill(item.typical), 'must have at most 4 items'),
     ],
-    full: [item.full],
-    edge: Array(4).fill(item.edge),
+    typical: [item.typical],
+    boundary: Array(4).fill(item.boundary),
   });
   const item = (name: string) => ({
-    ...spot(`.subject.${name}`, (value) => [value]),
+    ...locate(`.subject.${name}`, (value) => [value]),
     path: `tls.certificate.subject.${name}[0]`,
   });
-  const name = (where: ReturnType<typeof spot>): Field =>
-    also(
-      text(where, 64, [], { full: 'Example', edge: 'a'.repeat(64) }),
-      wrong(where, '', 'should be at least 1 chars long'),
+  const name = (location: ReturnType<typeof locate>): FieldValidationCases =>
+    withInvalidCases(
+      stringFieldCases(location, 64, [], { typical: 'Example', boundary: 'a'.repeat(64) }),
+      invalidValueCase(location, '', 'should be at least 1 chars long'),
     );
   const names = ['organizations', 'organizationalUnits', 'provinces', 'localities'];
-  const isTooEarly = rule('self.renewBeforeHours < self.durationHours');
-  return group(
+  const renewalRule = celRuleMatching('self.renewBeforeHours < self.durationHours');
+  return objectFieldCases(
     'tls.certificate',
     {
-      commonName: name(spot('.commonName')),
-      subject: group('tls.certificate.subject', {
+      commonName: name(locate('.commonName')),
+      subject: objectFieldCases('tls.certificate.subject', {
         ...Object.fromEntries(names.map((each) => [each, values(each, name(item(each)))])),
-        countries: values('countries', text(item('countries'), 2, ['', 'de'], { full: 'DE', edge: 'DE' })),
+        countries: values(
+          'countries',
+          stringFieldCases(item('countries'), 2, ['', 'de'], { typical: 'DE', boundary: 'DE' }),
+        ),
       }),
-      durationHours: { ...count(spot('.durationHours'), 87_600, 1), full: 720 },
-      renewBeforeHours: { ...count(spot('.renewBeforeHours'), 87_599, 1), full: 240 },
-      keyType: choice(spot('.keyType'), ['ECDSA-P256', 'ECDSA-P384', 'RSA-2048', 'RSA-3072', 'RSA-4096']),
+      durationHours: { ...integerFieldCases(locate('.durationHours'), 87_600, 1), typical: 720 },
+      renewBeforeHours: { ...integerFieldCases(locate('.renewBeforeHours'), 87_599, 1), typical: 240 },
+      keyType: enumFieldCases(locate('.keyType'), ['ECDSA-P256', 'ECDSA-P384', 'RSA-2048', 'RSA-3072', 'RSA-4096']),
     },
     [
-      wrong(spot(''), { renewBeforeHours: 2160 }, isTooEarly),
-      wrong(spot(''), { durationHours: 10, renewBeforeHours: 10 }, isTooEarly),
+      invalidValueCase(locate(''), { renewBeforeHours: 2160 }, renewalRule),
+      invalidValueCase(locate(''), { durationHours: 10, renewBeforeHours: 10 }, renewalRule),
     ],
   );
 }
 
-const pem = (of: string): string => `-----BEGIN ${of}-----\nAAAA\n-----END ${of}-----\n`;
+const pem = (label: string): string => `-----BEGIN ${label}-----\nAAAA\n-----END ${label}-----\n`;
 
-const bundle = (field: string): Field =>
-  text(
-    { path: `tls.${field}`, give: (value) => ({ tls: { caSecretName: 'ca', [field]: value } }) },
+const caBundleCases = (field: string): FieldValidationCases =>
+  stringFieldCases(
+    { path: `tls.${field}`, toSpec: (value) => ({ tls: { caSecretName: 'ca', [field]: value } }) },
     32_768,
     ['', 'AAAA', pem('CERTIFICATE').trim(), pem('CERTIFICATE') + pem('PRIVATE KEY')],
-    { full: pem('CERTIFICATE'), edge: pem('CERTIFICATE').repeat(500) },
+    { typical: pem('CERTIFICATE'), boundary: pem('CERTIFICATE').repeat(500) },
   );
 
-const ref = (path: string, standard: string): Field =>
-  text(path, 32, ['', 'other/one', 'one.example.com', '1st', 'One'], { full: `my-${standard}`, edge: 'a'.repeat(32) });
+const referenceCases = (path: string, defaultName: string): FieldValidationCases =>
+  stringFieldCases(path, 32, ['', 'other/one', 'one.example.com', '1st', 'One'], {
+    typical: `my-${defaultName}`,
+    boundary: 'a'.repeat(32),
+  });
 
 /** A field whose value is for ever; also its default is. */
-export function immutable(field: Field, path: string): Field {
-  const says = rule(`self.${path} == oldSelf.${path}`);
-  const change = (what: string, spec: object, patch: object) => ({ what, spec, patch, field: 'spec', says });
+export function withImmutabilityCases(field: FieldValidationCases, path: string): FieldValidationCases {
+  const expectedError = celRuleMatching(`self.${path} == oldSelf.${path}`);
+  const invalidUpdate = (description: string, spec: object, patch: object) => ({
+    description,
+    spec,
+    patch,
+    field: 'spec',
+    expectedError,
+  });
   return {
     ...field,
-    changes: [
-      change(`another ${path}`, {}, at(path, 'other')),
-      change(`another ${path} by leaving it out`, at(path, 'other'), at(path, null)),
+    invalidUpdates: [
+      invalidUpdate(`another ${path}`, {}, nestAtPath(path, 'other')),
+      invalidUpdate(`another ${path} by leaving it out`, nestAtPath(path, 'other'), nestAtPath(path, null)),
     ],
   };
 }
 
-export function storage(path: string): Field {
-  const change = (what: string, was: object | undefined, is: object | null, says: Expected) => ({
-    what,
-    spec: was === undefined ? {} : { [path]: was },
-    patch: { [path]: is },
+export function storageFieldCases(path: string): FieldValidationCases {
+  const invalidUpdate = (
+    description: string,
+    before: object | undefined,
+    after: object | null,
+    expectedError: ExpectedValidationError,
+  ) => ({
+    description,
+    spec: before === undefined ? {} : { [path]: before },
+    patch: { [path]: after },
     field: 'spec',
-    says,
+    expectedError,
   });
-  const isOther = rule(`oldSelf.${path}.storageClassName`);
-  const isLess = rule(`oldSelf.${path}.size`);
+  const storageClassRule = celRuleMatching(`oldSelf.${path}.storageClassName`);
+  const sizeRule = celRuleMatching(`oldSelf.${path}.size`);
   return {
-    ...group(path, {
-      size: quantity(`${path}.size`, ['', 'large', '-1Gi', '10 Gi', '10GB', '0', 10, '10', '1023Ki', 'huge'], {
-        full: '1.5Ti',
-        edge: '1Mi',
-        takes: [10_737_418_240, '1e10', '.5Gi'],
-      }),
-      storageClassName: text(`${path}.storageClassName`, 253, ['', 'fast disks', 'Fast'], {
-        full: 'fast.example.com',
-        edge: 'a'.repeat(253),
+    ...objectFieldCases(path, {
+      size: quantityFieldCases(
+        `${path}.size`,
+        ['', 'large', '-1Gi', '10 Gi', '10GB', '0', 10, '10', '1023Ki', 'huge'],
+        {
+          typical: '1.5Ti',
+          boundary: '1Mi',
+          valid: [10_737_418_240, '1e10', '.5Gi'],
+        },
+      ),
+      storageClassName: stringFieldCases(`${path}.storageClassName`, 253, ['', 'fast disks', 'Fast'], {
+        typical: 'fast.example.com',
+        boundary: 'a'.repeat(253),
       }),
     }),
-    changes: [
-      change(`a smaller ${path}`, { size: '10Gi' }, { size: '10239Mi' }, isLess),
-      change(`a smaller ${path} as a number`, { size: '10Gi' }, { size: 10_737_418_239 }, isLess),
-      change(`a smaller ${path} than the default`, undefined, { size: '9Gi' }, isLess),
-      change(`another class of the ${path}`, { storageClassName: 'slow' }, { storageClassName: 'fast' }, isOther),
-      change(`a class of the ${path} given later`, undefined, { storageClassName: 'fast' }, isOther),
-      change(`the class of the ${path} taken away`, { storageClassName: 'slow' }, null, isOther),
+    invalidUpdates: [
+      invalidUpdate(`a smaller ${path}`, { size: '10Gi' }, { size: '10239Mi' }, sizeRule),
+      invalidUpdate(`a smaller ${path} as a number`, { size: '10Gi' }, { size: 10_737_418_239 }, sizeRule),
+      invalidUpdate(`a smaller ${path} than the default`, undefined, { size: '9Gi' }, sizeRule),
+      invalidUpdate(
+        `another class of the ${path}`,
+        { storageClassName: 'slow' },
+        { storageClassName: 'fast' },
+        storageClassRule,
+      ),
+      invalidUpdate(`a class of the ${path} given later`, undefined, { storageClassName: 'fast' }, storageClassRule),
+      invalidUpdate(`the class of the ${path} taken away`, { storageClassName: 'slow' }, null, storageClassRule),
     ],
-    grows: [
+    validUpdates: [
       {
-        what: `a larger ${path}`,
-        spec: at(`${path}.size`, '10Gi'),
-        patch: { ...at(`${path}.size`, '10241Mi'), deletionPolicy: 'Delete' },
+        description: `a larger ${path}`,
+        spec: nestAtPath(`${path}.size`, '10Gi'),
+        patch: { ...nestAtPath(`${path}.size`, '10241Mi'), deletionPolicy: 'Delete' },
       },
       {
-        what: `the same ${path} as a number`,
-        spec: at(`${path}.size`, '10Gi'),
-        patch: { ...at(`${path}.size`, 10_737_418_240), deletionPolicy: 'Delete' },
+        description: `the same ${path} as a number`,
+        spec: nestAtPath(`${path}.size`, '10Gi'),
+        patch: { ...nestAtPath(`${path}.size`, 10_737_418_240), deletionPolicy: 'Delete' },
       },
     ],
   };
 }
 
-const range = {
+const cidrItem = {
   path: 'networkPolicy.nodeCIDRs[0]',
-  give: (value: unknown) => ({ networkPolicy: { nodeCIDRs: [value] } }),
+  toSpec: (value: unknown) => ({ networkPolicy: { nodeCIDRs: [value] } }),
 };
 
-export const networkPolicy: Field = taking(
+export const networkPolicyCases: FieldValidationCases = withValidValues(
   {
-    mistakes: [
-      unknownIn('networkPolicy'),
-      wrong('networkPolicy', true, 'must be of type object: "boolean"'),
-      wrong('networkPolicy.nodeCIDRs', '10.0.0.0/24', 'must be of type array: "string"'),
-      wrong(
+    invalid: [
+      unknownFieldCase('networkPolicy'),
+      invalidValueCase('networkPolicy', true, 'must be of type object: "boolean"'),
+      invalidValueCase('networkPolicy.nodeCIDRs', '10.0.0.0/24', 'must be of type array: "string"'),
+      invalidValueCase(
         'networkPolicy.nodeCIDRs',
         Array.from({ length: 17 }, (_, i) => `10.0.${i}.0/24`),
         'at most 16 items',
       ),
-      ...text(range, 43, ['', '10.0.0.1', 'node-1'], {}).mistakes,
+      ...stringFieldCases(cidrItem, 43, ['', '10.0.0.1', 'node-1'], {}).invalid,
     ],
-    full: { nodeCIDRs: ['10.0.0.0/24', '2001:db8::/64'] },
-    edge: { nodeCIDRs: Array.from({ length: 16 }, (_, i) => `10.0.${i}.0/24`) },
+    typical: { nodeCIDRs: ['10.0.0.0/24', '2001:db8::/64'] },
+    boundary: { nodeCIDRs: Array.from({ length: 16 }, (_, i) => `10.0.${i}.0/24`) },
   },
   'networkPolicy',
   { nodeCIDRs: [] },
 );
 
-const image: Field = also(
-  taking(
-    text(
+const imageCases: FieldValidationCases = withInvalidCases(
+  withValidValues(
+    stringFieldCases(
       'image',
       255,
       ['my image', '', 'quay.io/a/b:1:2', 'quay.io/a/b:', 'a@sha256:12', 'https://quay.io/a', 'nginx：1'],
       {
-        full: `registry.example.com:5000/kolla/my_own-image.name:2025.1-ubuntu-noble@${digest}`,
-        edge: `${'a'.repeat(63)}/${'b'.repeat(62)}:${'c'.repeat(128)}`,
+        typical: `registry.example.com:5000/kolla/my_own-image.name:2025.1-ubuntu-noble@${digest}`,
+        boundary: `${'a'.repeat(63)}/${'b'.repeat(62)}:${'c'.repeat(128)}`,
       },
     ),
     'image',
@@ -230,82 +256,90 @@ const image: Field = also(
     'keystone',
     `quay.io/openstack.kolla/keystone@${digest}`,
   ),
-  wrong('image', long, 'may not be more than 255'),
+  invalidValueCase('image', oversizedString, 'may not be more than 255'),
 );
 
 /** An image that stands for several, of which `base` is one. */
-export function ofSeveral(base: string): Field {
-  const says = rule(`(^|/)${base}(`);
-  const bad = [`${base}@${digest}`, `quay.io/a/${base}:2025.1@${digest}`];
-  return also(image, ...bad.map((value) => wrong('image', value, says, { field: 'spec' })));
+export function multiImageFieldCases(base: string): FieldValidationCases {
+  const expectedError = celRuleMatching(`(^|/)${base}(`);
+  const invalidValues = [`${base}@${digest}`, `quay.io/a/${base}:2025.1@${digest}`];
+  return withInvalidCases(
+    imageCases,
+    ...invalidValues.map((value) => invalidValueCase('image', value, expectedError, { field: 'spec' })),
+  );
 }
 
-export const release: Field = choice('release', ['2025.1', '2025.2', '2026.1', '2026.2']);
+export const releaseFieldCases: FieldValidationCases = enumFieldCases('release', [
+  '2025.1',
+  '2025.2',
+  '2026.1',
+  '2026.2',
+]);
 
 const maxUnavailable = 'nodeRollout.maxUnavailable';
 
-export const nodeRollout: Field = {
-  mistakes: [
-    ...group('nodeRollout', {}).mistakes,
+export const nodeRolloutCases: FieldValidationCases = {
+  invalid: [
+    ...objectFieldCases('nodeRollout', {}).invalid,
     ...[0, -1, 10_000, '0%', '101%', '1.5', 'all', ''].map((value) =>
-      wrong(maxUnavailable, value, rule('string(self).matches(')),
+      invalidValueCase(maxUnavailable, value, celRuleMatching('string(self).matches(')),
     ),
-    wrong(maxUnavailable, '10000', 'may not be more than 4'),
-    wrong(maxUnavailable, 0.5, 'must be of type integer,string: "number"'),
+    invalidValueCase(maxUnavailable, '10000', 'may not be more than 4'),
+    invalidValueCase(maxUnavailable, 0.5, 'must be of type integer,string: "number"'),
   ],
-  takes: [1, 9999, '2', '1%', '100%'].map((value) => ({
-    what: `${maxUnavailable}: ${JSON.stringify(value)}`,
+  valid: [1, 9999, '2', '1%', '100%'].map((value) => ({
+    description: `${maxUnavailable}: ${JSON.stringify(value)}`,
     spec: { nodeRollout: { maxUnavailable: value } },
   })),
 };
 
 /** By the name of the field: a kind that has it has these, unless it says otherwise of its own. */
-export const shared: Readonly<Record<string, Field>> = {
-  replicas: taking(count('replicas', 32), 'replicas', null),
-  image,
-  release: also(
-    release,
-    wrong(
-      { path: 'release', give: (value) => ({ release: value, image: 'quay.io/openstack.kolla/other:2025.2-x' }) },
+export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = {
+  replicas: withValidValues(integerFieldCases('replicas', 32), 'replicas', null),
+  image: imageCases,
+  release: withInvalidCases(
+    releaseFieldCases,
+    invalidValueCase(
+      { path: 'release', toSpec: (value) => ({ release: value, image: 'quay.io/openstack.kolla/other:2025.2-x' }) },
       '2026.1',
-      rule("self.image.contains(':' + self.release)"),
+      celRuleMatching("self.image.contains(':' + self.release)"),
       { field: 'spec' },
     ),
   ),
-  resources,
-  nodeSelector,
-  nodeRollout,
-  tolerations,
-  storage: storage('storage'),
-  deletionPolicy: { ...choice('deletionPolicy', ['Retain', 'Delete']), full: 'Delete' },
-  mariadbRef: immutable(ref('mariadbRef', 'mariadb'), 'mariadbRef'),
-  rabbitmqRef: ref('rabbitmqRef', 'rabbitmq'),
-  memcachedRef: ref('memcachedRef', 'memcached'),
-  keystoneRef: ref('keystoneRef', 'keystone'),
-  placementRef: ref('placementRef', 'placement'),
-  glanceRef: ref('glanceRef', 'glance'),
-  neutronRef: ref('neutronRef', 'neutron'),
-  ovnRef: ref('ovnRef', 'ovn'),
-  database: group('database', { secretName: secret('database.secretName') }, [
+  resources: resourceRequirementsCases,
+  nodeSelector: nodeSelectorCases,
+  nodeRollout: nodeRolloutCases,
+  tolerations: tolerationCases,
+  storage: storageFieldCases('storage'),
+  deletionPolicy: { ...enumFieldCases('deletionPolicy', ['Retain', 'Delete']), typical: 'Delete' },
+  mariadbRef: withImmutabilityCases(referenceCases('mariadbRef', 'mariadb'), 'mariadbRef'),
+  rabbitmqRef: referenceCases('rabbitmqRef', 'rabbitmq'),
+  memcachedRef: referenceCases('memcachedRef', 'memcached'),
+  keystoneRef: referenceCases('keystoneRef', 'keystone'),
+  placementRef: referenceCases('placementRef', 'placement'),
+  glanceRef: referenceCases('glanceRef', 'glance'),
+  neutronRef: referenceCases('neutronRef', 'neutron'),
+  ovnRef: referenceCases('ovnRef', 'ovn'),
+  database: objectFieldCases('database', { secretName: secretNameCases('database.secretName') }, [
     {
-      what: 'a database password',
-      spec: at('database.password', 'x'),
+      description: 'a database password',
+      spec: nestAtPath('database.password', 'x'),
       field: 'spec.database.password',
-      says: 'unknown',
+      expectedError: 'unknown',
     },
   ]),
-  messageQueue: group('messageQueue', { secretName: secret('messageQueue.secretName') }),
-  adminPasswordSecretName: secret('adminPasswordSecretName'),
-  networkPolicy,
-  tls: group(
+  messageQueue: objectFieldCases('messageQueue', { secretName: secretNameCases('messageQueue.secretName') }),
+  adminPasswordSecretName: secretNameCases('adminPasswordSecretName'),
+  networkPolicy: networkPolicyCases,
+  tls: objectFieldCases(
     'tls',
     {
-      issuerRef,
-      caSecretName: secret('tls.caSecretName'),
-      certificate: certificateOptions({ caSecretName: 'ca' }),
-      caBundle: bundle('caBundle'),
-      nextCABundle: bundle('nextCABundle'),
-      mode: choice({ path: 'tls.mode', give: (mode) => ({ tls: { caSecretName: 'ca', mode } }) }, [
+      issuerRef: issuerRefCases,
+      caSecretName: secretNameCases('tls.caSecretName'),
+      certificate: certificateOptionCases({ caSecretName: 'ca' }),
+      caBundle: caBundleCases('caBundle'),
+      nextCABundle: caBundleCases('nextCABundle'),
+      mode: enumFieldCases({ path: 'tls.mode', toSpec: (mode) => ({ tls: { caSecretName: 'ca', mode } }) }, [
         'Optional',
         'Preferred',
         'Required',
@@ -313,40 +347,43 @@ export const shared: Readonly<Record<string, Field>> = {
     },
     [
       {
-        what: 'TLS without an authority',
+        description: 'TLS without an authority',
         spec: { tls: {} },
         field: 'spec.tls',
-        says: rule('has(self.issuerRef) || has(self.caSecretName)'),
+        expectedError: celRuleMatching('has(self.issuerRef) || has(self.caSecretName)'),
       },
     ],
   ),
-  publicEndpoint: endpoint('publicEndpoint'),
-  priorityClassName: text('priorityClassName', 63, ['', 'High'], {
-    full: 'cloud-data',
-    edge: 'a'.repeat(63),
+  publicEndpoint: endpointUrlCases('publicEndpoint'),
+  priorityClassName: stringFieldCases('priorityClassName', 63, ['', 'High'], {
+    typical: 'cloud-data',
+    boundary: 'a'.repeat(63),
   }),
-  topologyKey: text('topologyKey', 253, ['', 'a rack', 'Example.com/rack'], {
-    full: 'topology.kubernetes.io/zone',
-    edge: 'a'.repeat(63),
+  topologyKey: stringFieldCases('topologyKey', 253, ['', 'a rack', 'Example.com/rack'], {
+    typical: 'topology.kubernetes.io/zone',
+    boundary: 'a'.repeat(63),
   }),
-  consoleEndpoint: endpoint('consoleEndpoint'),
-  availability: choice('availability', ['Single', 'HA']),
+  consoleEndpoint: endpointUrlCases('consoleEndpoint'),
+  availability: enumFieldCases('availability', ['Single', 'HA']),
   leastPrivilege: {
-    mistakes: [wrong('leastPrivilege', 'yes', 'must be of type boolean: "string"')],
-    full: true,
-    edge: false,
+    invalid: [invalidValueCase('leastPrivilege', 'yes', 'must be of type boolean: "string"')],
+    typical: true,
+    boundary: false,
   },
-  region: immutable(
-    text('region', 64, ['', 'eu/west', 'Zürich', 'eu-'], { full: 'eu_West-1.a', edge: 'a'.repeat(64) }),
+  region: withImmutabilityCases(
+    stringFieldCases('region', 64, ['', 'eu/west', 'Zürich', 'eu-'], {
+      typical: 'eu_West-1.a',
+      boundary: 'a'.repeat(64),
+    }),
     'region',
   ),
 };
 
-function endpoint(field: string): Field {
-  return text(
+function endpointUrlCases(field: string): FieldValidationCases {
+  return stringFieldCases(
     field,
     255,
     ['', 'glance.cloud.example.org', 'https://glance.cloud.example.org/', 'https://me:secret@cloud.example.org'],
-    { full: 'https://[2001:db8::1]:9292/image', edge: `http://${'a'.repeat(248)}` },
+    { typical: 'https://[2001:db8::1]:9292/image', boundary: `http://${'a'.repeat(248)}` },
   );
 }

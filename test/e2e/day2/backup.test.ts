@@ -1,31 +1,32 @@
 import { expect, it } from 'vitest';
-import { startPlugin } from '../../support/plugin.ts';
-import { rootSql } from '../support/cloud.ts';
-import { useFixture } from '../support/fixture.ts';
-import { begin, grow, members, namespace } from '../support/galera.ts';
-import { cluster, kubectl } from '../support/kubectl.ts';
+import { spawnKubectlPlugin } from '../../support/plugin.ts';
+import { runSqlAsRoot } from '../support/cloud.ts';
+import { useDeploymentFixture } from '../support/fixture.ts';
+import { deploySingleMariaDB, scaleToGaleraCluster, galeraMemberPods, galeraNamespace } from '../support/galera.ts';
+import { readClusterInfo, kubectl } from '../support/kubectl.ts';
 
-useFixture([namespace], () => begin());
+useDeploymentFixture([galeraNamespace], () => deploySingleMariaDB());
 
 /** Runs the client as docs/operate/backup.md does. */
 function runClient(input: string, ...args: string[]): Promise<string> {
   const client = ['mariadb', '--defaults-file=/etc/mariadb/admin.cnf', ...args];
-  return kubectl(['exec', '-i', '-n', namespace, 'm-0', '--', ...client], input);
+  return kubectl(['exec', '-i', '-n', galeraNamespace, 'm-0', '--', ...client], input);
 }
 
 async function expectRestoreToRevertMigration(pods: readonly string[]): Promise<void> {
-  const sql = (statements: string): Promise<string> => rootSql(namespace, 'm-0', statements);
+  const sql = (statements: string): Promise<string> => runSqlAsRoot(galeraNamespace, 'm-0', statements);
   await sql(`CREATE OR REPLACE DATABASE service;
     CREATE TABLE service.older (id INT PRIMARY KEY); INSERT INTO service.older SELECT seq FROM service.seq_1_to_50000;
     CREATE OR REPLACE USER service; GRANT ALL ON service.* TO service;`);
   const describeData = (pod: string): Promise<string> =>
-    rootSql(
-      namespace,
+    runSqlAsRoot(
+      galeraNamespace,
       pod,
       'SET wsrep_sync_wait = 15; SHOW TABLES IN service; CHECKSUM TABLE service.older; SHOW GRANTS FOR service',
     );
   const before = await describeData('m-0');
-  const { code, said: dump } = await startPlugin(cluster().kubeconfig, 'backup', '-n', namespace).ended;
+  const { code, stdout: dump } = await spawnKubectlPlugin(readClusterInfo().kubeconfig, 'backup', '-n', galeraNamespace)
+    .exited;
   expect(code).toBe(0);
 
   await sql('CREATE TABLE service.newer (id INT PRIMARY KEY); DELETE FROM service.older WHERE id < 10');
@@ -37,16 +38,18 @@ it('a restore removes newer tables and keeps the grants of a single server', () 
   expectRestoreToRevertMigration(['m-0']));
 
 it('a restore of one database does not drop the others', async () => {
-  const sql = (statements: string): Promise<string> => rootSql(namespace, 'm-0', statements);
-  const each = (statement: string): string => ['a', 'b', 'c'].map((name) => statement.replaceAll('$', name)).join(';');
-  await sql(each('CREATE DATABASE $; CREATE TABLE $.t (id INT PRIMARY KEY); INSERT INTO $.t VALUES (1)'));
-  const { said: dump } = await startPlugin(cluster().kubeconfig, 'backup', '-n', namespace).ended;
-  await sql(each('INSERT INTO $.t VALUES (2)'));
+  const sql = (statements: string): Promise<string> => runSqlAsRoot(galeraNamespace, 'm-0', statements);
+  const forEachDatabase = (statement: string): string =>
+    ['a', 'b', 'c'].map((name) => statement.replaceAll('$', name)).join(';');
+  await sql(forEachDatabase('CREATE DATABASE $; CREATE TABLE $.t (id INT PRIMARY KEY); INSERT INTO $.t VALUES (1)'));
+  const { stdout: dump } = await spawnKubectlPlugin(readClusterInfo().kubeconfig, 'backup', '-n', galeraNamespace)
+    .exited;
+  await sql(forEachDatabase('INSERT INTO $.t VALUES (2)'));
   await runClient(dump, '--one-database', 'b');
-  expect(await sql(each('SELECT COUNT(*) FROM $.t'))).toBe('2\n1\n2\n');
+  expect(await sql(forEachDatabase('SELECT COUNT(*) FROM $.t'))).toBe('2\n1\n2\n');
 });
 
 it('a restore removes newer tables from all Galera members', async () => {
-  await grow();
-  await expectRestoreToRevertMigration(members);
+  await scaleToGaleraCluster();
+  await expectRestoreToRevertMigration(galeraMemberPods);
 });

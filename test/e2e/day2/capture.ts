@@ -5,19 +5,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /** What crosses the bridge of the node's Pods meanwhile: for each filter of tcpdump the packets, a character for a byte. */
-export async function captured(meanwhile: () => Promise<void>, filters: readonly string[]): Promise<string[]> {
+export async function capturePodTraffic(action: () => Promise<void>, filters: readonly string[]): Promise<string[]> {
   execFileSync('bash', ['cluster/deps.sh', 'capture']);
   const folder = mkdtempSync(join(tmpdir(), 'capture-'));
   const file = join(folder, 'pods.pcap');
   const tcpdump = spawn('tcpdump', ['-i', 'oso0', '-Z', 'root', '-B', '65536', '-w', file, 'tcp']);
-  const ended = once(tcpdump, 'close');
-  let said = '';
-  tcpdump.stderr.on('data', (text: Buffer) => (said += text.toString()));
+  const closed = once(tcpdump, 'close');
+  let stderrText = '';
+  tcpdump.stderr.on('data', (text: Buffer) => (stderrText += text.toString()));
   try {
     await once(tcpdump.stderr, 'data');
-    await meanwhile().finally(() => tcpdump.kill('SIGINT'));
-    await ended;
-    if (!/^0 packets dropped by kernel/m.test(said)) throw new Error(`the capture is not whole: ${said}`);
+    await action().finally(() => tcpdump.kill('SIGINT'));
+    await closed;
+    if (!/^0 packets dropped by kernel/m.test(stderrText)) throw new Error(`the capture is not whole: ${stderrText}`);
     const options = { encoding: 'latin1', maxBuffer: 2 ** 29, stdio: 'pipe' } as const;
     return filters.map((filter) => execFileSync('tcpdump', ['-r', file, '-w', '-', filter], options));
   } finally {

@@ -1,31 +1,34 @@
 import { execFileSync } from 'node:child_process';
 import { deployControlPlane } from '../support/control-plane.ts';
-import { cluster, kubectl, list } from '../support/kubectl.ts';
-import { makeImage } from '../support/life.ts';
-import { startRequests } from '../support/requests.ts';
-import { cloud, name } from '../support/whole-cloud.ts';
+import { readClusterInfo, kubectl, listObjects } from '../support/kubectl.ts';
+import { ensureTestImage } from '../support/life.ts';
+import { startTrafficGenerator } from '../support/requests.ts';
+import { controlPlaneNamespace, controlPlaneName } from '../support/whole-cloud.ts';
 
 /** Operator, cloud, an image in it, and requests that go on. What is there already stays. */
-export async function bringUp(spec?: object, trusted?: { readonly authority: string }): Promise<void> {
+export async function deployControlPlaneWithTraffic(
+  spec?: object,
+  requestOptions?: { readonly caBundle: string },
+): Promise<void> {
   await deployControlPlane(spec);
-  await makeImage();
-  await startRequests(cloud, `${name}-keystone`, trusted);
+  await ensureTestImage();
+  await startTrafficGenerator(controlPlaneNamespace, `${controlPlaneName}-keystone`, requestOptions);
 }
 
 /** Writes an annotation of the operator on a service of the cloud; a value that ends in `-` takes it away. */
-export function annotate(resource: string, annotation: string): Promise<string> {
-  return kubectl(['annotate', '-n', cloud, resource, '--overwrite', `openstack.k8s.io/${annotation}`]);
+export function setOperatorAnnotation(resource: string, annotation: string): Promise<string> {
+  return kubectl(['annotate', '-n', controlPlaneNamespace, resource, '--overwrite', `openstack.k8s.io/${annotation}`]);
 }
 
 /** The same images by another tag, as a newer build of the same release would have. */
-export function tagImages(tag: string, ...names: string[]): void {
-  for (const each of names) {
-    const image = `quay.io/openstack.kolla/${each}`;
-    const ctr = ['-a', cluster().containerd, '-n', 'k8s.io', 'images', 'tag', '--force'];
+export function tagKollaImages(tag: string, ...names: string[]): void {
+  for (const imageName of names) {
+    const image = `quay.io/openstack.kolla/${imageName}`;
+    const ctr = ['-a', readClusterInfo().containerd, '-n', 'k8s.io', 'images', 'tag', '--force'];
     execFileSync('/usr/bin/ctr', [...ctr, `${image}:2026.1-ubuntu-noble`, `${image}:${tag}`]);
   }
 }
 
-export async function uids(types: string, ...selectors: string[]): Promise<(string | undefined)[]> {
-  return (await list(cloud, types, ...selectors)).map(({ metadata }) => metadata.uid).toSorted();
+export async function listUids(types: string, ...selectors: string[]): Promise<(string | undefined)[]> {
+  return (await listObjects(controlPlaneNamespace, types, ...selectors)).map(({ metadata }) => metadata.uid).toSorted();
 }

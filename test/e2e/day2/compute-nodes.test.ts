@@ -1,19 +1,26 @@
 import { expect, it } from 'vitest';
-import { condition } from '../support/cloud.ts';
-import { createServer, deployControlPlane, getServer, patch } from '../support/control-plane.ts';
-import { useFixture } from '../support/fixture.ts';
-import { list, until } from '../support/kubectl.ts';
-import { cloud, controlPlane, host, lines, manage, name } from '../support/whole-cloud.ts';
-import { annotate } from './cloud.ts';
+import { waitForCondition } from '../support/cloud.ts';
+import { createInstance, deployControlPlane, getInstance, patchControlPlaneSpec } from '../support/control-plane.ts';
+import { useDeploymentFixture } from '../support/fixture.ts';
+import { listObjects, waitFor } from '../support/kubectl.ts';
+import {
+  controlPlaneNamespace,
+  controlPlaneRef,
+  fakeComputeHostName,
+  runAdminScript,
+  runNovaManage,
+  controlPlaneName,
+} from '../support/whole-cloud.ts';
+import { setOperatorAnnotation } from './cloud.ts';
 
-const fixture = useFixture([cloud], deployControlPlane);
+const fixture = useDeploymentFixture([controlPlaneNamespace], deployControlPlane);
 
 it('is not Ready until an added compute node is mapped, and then runs an instance on it', async () => {
-  await Promise.all([condition(cloud, controlPlane, 'Ready=false', 60), scaleTo(2)]);
-  await condition(cloud, controlPlane, 'Ready', 180);
-  expect(await registrations()).toBe(registrationsOf(0, 1));
+  await Promise.all([waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready=false', 60), scaleTo(2)]);
+  await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 180);
+  expect(await listRegistrations()).toBe(expectedRegistrations(0, 1));
   await expectInstanceOn(1, 'added');
-  await lines('openstack server delete --wait added');
+  await runAdminScript('openstack server delete --wait added');
 });
 
 it('deregisters a removed compute node only after its instance is deleted, and registers it again later', async () => {
@@ -23,15 +30,15 @@ it('deregisters a removed compute node only after its instance is deleted, and r
   await expectInstanceOn(1, 'blocking');
 
   await scaleTo(1);
-  await until('a ComputeRemovalBlocked Event for the host', 180, async () => {
-    const events = await list(cloud, 'events', '--field-selector=reason=ComputeRemovalBlocked');
-    return events.some((event) => String(event['message']).includes(host(1)));
+  await waitFor('a ComputeRemovalBlocked Event for the host', 180, async () => {
+    const events = await listObjects(controlPlaneNamespace, 'events', '--field-selector=reason=ComputeRemovalBlocked');
+    return events.some((event) => String(event['message']).includes(fakeComputeHostName(1)));
   });
-  await condition(cloud, controlPlane, 'Ready', 60);
-  expect(await registrations()).toBe(registrationsOf(0, 1));
+  await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 60);
+  expect(await listRegistrations()).toBe(expectedRegistrations(0, 1));
 
-  await lines('openstack server delete --wait blocking');
-  await annotate(`nova/${name}-nova`, 'retry=deleted');
+  await runAdminScript('openstack server delete --wait blocking');
+  await setOperatorAnnotation(`nova/${controlPlaneName}-nova`, 'retry=deleted');
   await waitForRegistrations(0);
 
   await scaleTo(2);
@@ -40,32 +47,32 @@ it('deregisters a removed compute node only after its instance is deleted, and r
 });
 
 function scaleTo(computeReplicas: number): Promise<string> {
-  return patch({ nova: { computeReplicas } });
+  return patchControlPlaneSpec({ nova: { computeReplicas } });
 }
 
 async function expectInstanceOn(ordinal: number, server: string): Promise<void> {
-  await createServer(server, host(ordinal));
-  expect(await getServer(server)).toMatchObject({ status: 'ACTIVE', host: host(ordinal) });
+  await createInstance(server, fakeComputeHostName(ordinal));
+  expect(await getInstance(server)).toMatchObject({ status: 'ACTIVE', host: fakeComputeHostName(ordinal) });
 }
 
 async function waitForRegistrations(...ordinals: number[]): Promise<void> {
-  const expected = registrationsOf(...ordinals);
-  await until(`exactly these registrations:\n${expected}`, 120, async () => (await registrations()) === expected);
-  await condition(cloud, controlPlane, 'Ready', 60);
+  const expected = expectedRegistrations(...ordinals);
+  await waitFor(`exactly these registrations:\n${expected}`, 120, async () => (await listRegistrations()) === expected);
+  await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 60);
 }
 
-function registrationsOf(...ordinals: number[]): string {
+function expectedRegistrations(...ordinals: number[]): string {
   return ['mapped', 'provider', 'service']
-    .flatMap((place) => ordinals.map((each) => `${place} ${host(each)}`))
+    .flatMap((source) => ordinals.map((ordinal) => `${source} ${fakeComputeHostName(ordinal)}`))
     .join('\n');
 }
 
 /** Lists the compute hosts in the cell mappings, in Placement and in Nova's service list. */
-async function registrations(): Promise<string> {
-  const listed = await lines(
+async function listRegistrations(): Promise<string> {
+  const listed = await runAdminScript(
     `openstack compute service list --service nova-compute -f value -c Host | sed 's/^/service /'
      openstack resource provider list -f value -c name | sed 's/^/provider /'`,
   );
-  const mapped = (await manage('cell_v2', 'list_hosts')).match(/\S+-compute-\d+/g) ?? [];
-  return [...listed, ...mapped.map((each) => `mapped ${each}`)].toSorted().join('\n');
+  const mapped = (await runNovaManage('cell_v2', 'list_hosts')).match(/\S+-compute-\d+/g) ?? [];
+  return [...listed, ...mapped.map((hostName) => `mapped ${hostName}`)].toSorted().join('\n');
 }

@@ -1,172 +1,225 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { begun, children, condition, secret } from '../support/cloud.ts';
-import { plugin } from '../../support/plugin.ts';
-import { useFixture } from '../support/fixture.ts';
-import { cluster, get, kubectl, list, until, within } from '../support/kubectl.ts';
-import { changed, readyAgain, sql, standing } from '../support/life.ts';
-import { answering, stopRequests } from '../support/requests.ts';
-import { applyControlPlane, cloud, controlPlane, lines, name } from '../support/whole-cloud.ts';
-import { patch } from '../support/control-plane.ts';
-import { annotate, bringUp } from './cloud.ts';
+import { listStartedJobNames, listManagedResources, waitForCondition, readSecretData } from '../support/cloud.ts';
+import { runKubectlPlugin } from '../../support/plugin.ts';
+import { useDeploymentFixture } from '../support/fixture.ts';
+import { readClusterInfo, getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
+import { findChangedJobs, waitForStableReady, runControlPlaneSql, readPersistentState } from '../support/life.ts';
+import { waitForApisResponding, stopTrafficGenerator } from '../support/requests.ts';
+import {
+  applyControlPlane,
+  controlPlaneNamespace,
+  controlPlaneRef,
+  runAdminScript,
+  controlPlaneName,
+} from '../support/whole-cloud.ts';
+import { patchControlPlaneSpec } from '../support/control-plane.ts';
+import { setOperatorAnnotation, deployControlPlaneWithTraffic } from './cloud.ts';
 
-const withDatabase = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
+const servicesWithDatabase = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 
-const fixture = useFixture([cloud], bringUp);
+const fixture = useDeploymentFixture([controlPlaneNamespace], deployControlPlaneWithTraffic);
 
 describe('Data of a whole cloud', () => {
   it('stops at a replaced volume of MariaDB, and is the same cloud when the dump is put back', async () => {
-    const before = await standing();
-    const saved = await plugin(cluster().kubeconfig, 'backup', '-n', cloud);
-    const lost = Date.now();
-    await kubectl(['delete', 'persistentvolumeclaim', '-n', cloud, `data-${name}-mariadb-0`, '--wait=false']);
-    await kubectl(['delete', 'pod', '-n', cloud, `${name}-mariadb-0`, within(90)]);
-    await condition(cloud, `mariadb/${name}-mariadb`, 'Stalled', 120);
-    for (const service of withDatabase) await condition(cloud, `${service}/${name}-${service}`, 'Stalled', 60);
-    expect(await Promise.all(withDatabase.map((service) => reason(service, `${name}-${service}`)))).toEqual(
-      withDatabase.map(() => 'DataReplaced'),
-    );
-    expect(await reason('mariadb', `${name}-mariadb`)).toBe('DataReplaced');
-    await condition(cloud, controlPlane, 'Ready=false', 60);
+    const before = await readPersistentState();
+    const backup = await runKubectlPlugin(readClusterInfo().kubeconfig, 'backup', '-n', controlPlaneNamespace);
+    const lostAt = Date.now();
+    await kubectl([
+      'delete',
+      'persistentvolumeclaim',
+      '-n',
+      controlPlaneNamespace,
+      `data-${controlPlaneName}-mariadb-0`,
+      '--wait=false',
+    ]);
+    await kubectl([
+      'delete',
+      'pod',
+      '-n',
+      controlPlaneNamespace,
+      `${controlPlaneName}-mariadb-0`,
+      kubectlTimeoutFlag(90),
+    ]);
+    await waitForCondition(controlPlaneNamespace, `mariadb/${controlPlaneName}-mariadb`, 'Stalled', 120);
+    for (const service of servicesWithDatabase)
+      await waitForCondition(controlPlaneNamespace, `${service}/${controlPlaneName}-${service}`, 'Stalled', 60);
+    expect(
+      await Promise.all(
+        servicesWithDatabase.map((service) => getStalledReason(service, `${controlPlaneName}-${service}`)),
+      ),
+    ).toEqual(servicesWithDatabase.map(() => 'DataReplaced'));
+    expect(await getStalledReason('mariadb', `${controlPlaneName}-mariadb`)).toBe('DataReplaced');
+    await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready=false', 60);
     // Told to look again, nobody makes an empty database of it.
-    for (const service of withDatabase) await annotate(`${service}/${name}-${service}`, `reconcile-at=${lost}`);
-    await condition(cloud, `pod/${name}-mariadb-0`, 'Ready', 60);
-    expect(await databases()).toEqual([]);
-    expect(changed(before.jobs, await jobs())).toEqual([]);
-    const restoring = Date.now();
-    await sql(saved);
+    for (const service of servicesWithDatabase)
+      await setOperatorAnnotation(`${service}/${controlPlaneName}-${service}`, `reconcile-at=${lostAt}`);
+    await waitForCondition(controlPlaneNamespace, `pod/${controlPlaneName}-mariadb-0`, 'Ready', 60);
+    expect(await listDatabases()).toEqual([]);
+    expect(findChangedJobs(before.jobs, await getJobUids())).toEqual([]);
+    const restoreStartedAt = Date.now();
+    await runControlPlaneSql(backup);
     const dataID = (
-      await kubectl(['get', '-n', cloud, `mariadb/${name}-mariadb`, '-o', 'jsonpath={.status.dataID}'])
+      await kubectl([
+        'get',
+        '-n',
+        controlPlaneNamespace,
+        `mariadb/${controlPlaneName}-mariadb`,
+        '-o',
+        'jsonpath={.status.dataID}',
+      ])
     ).trim();
-    await annotate(`mariadb/${name}-mariadb`, `accept-data=${dataID}=restored`);
-    await condition(cloud, controlPlane, 'Ready', 180);
-    const ready = await readyAgain(180);
-    await answering(cloud, ready, 60);
+    await setOperatorAnnotation(`mariadb/${controlPlaneName}-mariadb`, `accept-data=${dataID}=restored`);
+    await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 180);
+    const readyAt = await waitForStableReady(180);
+    await waitForApisResponding(controlPlaneNamespace, readyAt, 60);
     console.log(
-      `the volume of MariaDB replaced: stopped after ${seconds(lost, restoring)} s, Ready again ${seconds(restoring, ready)} s after the dump`,
+      `the volume of MariaDB replaced: stopped after ${formatSeconds(lostAt, restoreStartedAt)} s, Ready again ${formatSeconds(restoreStartedAt, readyAt)} s after the dump`,
     );
-    const after = await standing();
+    const after = await readPersistentState();
     expect(after.data).toBe(before.data);
     // A copy may be older than what any of them has done.
-    const all = new Set([...Object.keys(before.jobs), `${name}-neutron-ovn-sync`]);
-    expect(changed(before.jobs, after.jobs)).toEqual([...all].toSorted());
+    const allJobs = new Set([...Object.keys(before.jobs), `${controlPlaneName}-neutron-ovn-sync`]);
+    expect(findChangedJobs(before.jobs, after.jobs)).toEqual([...allJobs].toSorted());
   });
 
   it('comes back as it was when it is deleted with Retain and applied again', async () => {
-    const before = await standing();
-    const secrets = await generated();
-    const { spec } = (await get(cloud, 'openstackcontrolplane', name)) as { spec?: object };
-    await removed();
-    expect((await children(cloud)).map(({ kind }) => kind).filter((kind) => !keptKinds.includes(kind))).toEqual([]);
-    const applied = Date.now();
+    const before = await readPersistentState();
+    const secrets = await hashGeneratedSecrets();
+    const { spec } = (await getObject(controlPlaneNamespace, 'openstackcontrolplane', controlPlaneName)) as {
+      spec?: object;
+    };
+    await deleteControlPlane();
+    expect(
+      (await listManagedResources(controlPlaneNamespace))
+        .map(({ kind }) => kind)
+        .filter((kind) => !retainedKinds.includes(kind)),
+    ).toEqual([]);
+    const appliedAt = Date.now();
     await applyControlPlane(spec);
-    await condition(cloud, controlPlane, 'Ready', 420);
-    const ready = await readyAgain(60);
-    await answering(cloud, ready, 60);
-    console.log(`applied again after Retain: Ready after ${seconds(applied, ready)} s`);
-    const after = await standing();
+    await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 420);
+    const readyAt = await waitForStableReady(60);
+    await waitForApisResponding(controlPlaneNamespace, readyAt, 60);
+    console.log(`applied again after Retain: Ready after ${formatSeconds(appliedAt, readyAt)} s`);
+    const after = await readPersistentState();
     expect(after.data).toBe(before.data);
     expect(after.jobs).toEqual({});
-    expect(await generated()).toEqual(secrets);
+    expect(await hashGeneratedSecrets()).toEqual(secrets);
   });
 
   it('forgets Glance alone when only Glance has deletionPolicy Delete', async () => {
     fixture.discard();
-    await stopRequests(cloud);
-    const endpoints = await endpointsOf();
-    await patch({ glance: { deletionPolicy: 'Delete' } });
-    await until('Glance to be told', 30, async () => {
-      const spec = (await get(cloud, 'glance', `${name}-glance`))?.['spec'] as { deletionPolicy: string };
+    await stopTrafficGenerator(controlPlaneNamespace);
+    const endpoints = await getEndpointIds();
+    await patchControlPlaneSpec({ glance: { deletionPolicy: 'Delete' } });
+    await waitFor('Glance to be told', 30, async () => {
+      const spec = (await getObject(controlPlaneNamespace, 'glance', `${controlPlaneName}-glance`))?.['spec'] as {
+        deletionPolicy: string;
+      };
       return spec.deletionPolicy === 'Delete';
     });
-    await removed();
-    const left = (await list(cloud, 'secrets,persistentvolumeclaims')).map(({ metadata }) => metadata.name);
-    expect(left.filter((each) => each.includes('glance'))).toEqual([]);
+    await deleteControlPlane();
+    const remaining = (await listObjects(controlPlaneNamespace, 'secrets,persistentvolumeclaims')).map(
+      ({ metadata }) => metadata.name,
+    );
+    expect(remaining.filter((objectName) => objectName.includes('glance'))).toEqual([]);
     await applyControlPlane();
-    await condition(cloud, controlPlane, 'Ready', 420);
-    const { image: old, ...others } = endpoints;
-    const { image, ...same } = await endpointsOf();
-    expect(same).toEqual(others);
+    await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 420);
+    const { image: oldImageEndpoints, ...oldOtherEndpoints } = endpoints;
+    const { image, ...otherEndpoints } = await getEndpointIds();
+    expect(otherEndpoints).toEqual(oldOtherEndpoints);
     expect(image).toHaveLength(2);
-    expect(image?.filter((id) => old?.includes(id))).toEqual([]);
-    expect(await lines('openstack image list -f value -c Name | wc -l')).toEqual(['0']);
-    expect(await begun(cloud)).toEqual(
-      expect.arrayContaining([`${name}-glance-db-drop`, `${name}-glance-endpoint-remove`]),
+    expect(image?.filter((id) => oldImageEndpoints?.includes(id))).toEqual([]);
+    expect(await runAdminScript('openstack image list -f value -c Name | wc -l')).toEqual(['0']);
+    expect(await listStartedJobNames(controlPlaneNamespace)).toEqual(
+      expect.arrayContaining([`${controlPlaneName}-glance-db-drop`, `${controlPlaneName}-glance-endpoint-remove`]),
     );
   });
 
   it('leaves nothing when it is deleted with deletionPolicy Delete', async () => {
     fixture.discard();
-    await patch({ deletionPolicy: 'Delete' });
-    await until('Nova to be told', 30, async () => {
-      const spec = (await get(cloud, 'nova', `${name}-nova`))?.['spec'] as { deletionPolicy: string };
+    await patchControlPlaneSpec({ deletionPolicy: 'Delete' });
+    await waitFor('Nova to be told', 30, async () => {
+      const spec = (await getObject(controlPlaneNamespace, 'nova', `${controlPlaneName}-nova`))?.['spec'] as {
+        deletionPolicy: string;
+      };
       return spec.deletionPolicy === 'Delete';
     });
-    await removed();
-    await until('the last child to go', 90, async () => (await children(cloud)).length === 0);
-    expect((await list(cloud, 'secrets,persistentvolumeclaims')).map(({ metadata }) => metadata.name)).toEqual([]);
+    await deleteControlPlane();
+    await waitFor(
+      'the last child to go',
+      90,
+      async () => (await listManagedResources(controlPlaneNamespace)).length === 0,
+    );
+    expect(
+      (await listObjects(controlPlaneNamespace, 'secrets,persistentvolumeclaims')).map(({ metadata }) => metadata.name),
+    ).toEqual([]);
   });
 });
 
-const keptKinds = ['Secret', 'PersistentVolumeClaim'];
+const retainedKinds = ['Secret', 'PersistentVolumeClaim'];
 
-function seconds(from: number, to: number): string {
+function formatSeconds(from: number, to: number): string {
   return ((to - from) / 1000).toFixed(1);
 }
 
-async function databases(): Promise<string[]> {
-  return (await sql(`SHOW DATABASES LIKE '${name}\\_%'`)).split('\n').filter((each) => each !== '');
+async function listDatabases(): Promise<string[]> {
+  return (await runControlPlaneSql(`SHOW DATABASES LIKE '${controlPlaneName}\\_%'`))
+    .split('\n')
+    .filter((line) => line !== '');
 }
 
-async function jobs(): Promise<Record<string, string>> {
-  return Object.fromEntries((await list(cloud, 'jobs')).map(({ metadata: { name: job, uid = '' } }) => [job, uid]));
+async function getJobUids(): Promise<Record<string, string>> {
+  return Object.fromEntries(
+    (await listObjects(controlPlaneNamespace, 'jobs')).map(({ metadata: { name: job, uid = '' } }) => [job, uid]),
+  );
 }
 
-async function reason(type: string, called: string): Promise<string> {
+async function getStalledReason(type: string, resourceName: string): Promise<string> {
   return kubectl([
     'get',
     '-n',
-    cloud,
+    controlPlaneNamespace,
     type,
-    called,
+    resourceName,
     '-o',
     'jsonpath={.status.conditions[?(@.type=="Stalled")].reason}',
   ]);
 }
 
 /** Deletes the control plane and waits until its workloads are gone, too. */
-async function removed(): Promise<void> {
-  const began = Date.now();
-  await kubectl(['delete', '-n', cloud, controlPlane, within(300)]);
-  await until('the workloads to go', 90, async () => {
-    return (await list(cloud, 'deployments,statefulsets,jobs,services')).length === 0;
+async function deleteControlPlane(): Promise<void> {
+  const startedAt = Date.now();
+  await kubectl(['delete', '-n', controlPlaneNamespace, controlPlaneRef, kubectlTimeoutFlag(300)]);
+  await waitFor('the workloads to go', 90, async () => {
+    return (await listObjects(controlPlaneNamespace, 'deployments,statefulsets,jobs,services')).length === 0;
   });
-  console.log(`deleted after ${seconds(began, Date.now())} s`);
+  console.log(`deleted after ${formatSeconds(startedAt, Date.now())} s`);
 }
 
 /** A digest of each Secret with passwords and keys: what is made once and for ever. */
-async function generated(): Promise<Record<string, string>> {
-  const names = (await list(cloud, 'secrets'))
+async function hashGeneratedSecrets(): Promise<Record<string, string>> {
+  const names = (await listObjects(controlPlaneNamespace, 'secrets'))
     .map(({ metadata }) => metadata.name)
-    .filter((each) => /-(password|keys|secret|credentials)$/.test(each));
+    .filter((secretName) => /-(password|keys|secret|credentials)$/.test(secretName));
   expect(names.length).toBeGreaterThan(10);
-  const digest = async (each: string): Promise<[string, string]> => {
-    const data = JSON.stringify(Object.entries(await secret(cloud, each)).toSorted());
-    return [each, createHash('sha256').update(data).digest('hex')];
+  const digest = async (secretName: string): Promise<[string, string]> => {
+    const data = JSON.stringify(Object.entries(await readSecretData(controlPlaneNamespace, secretName)).toSorted());
+    return [secretName, createHash('sha256').update(data).digest('hex')];
   };
   return Object.fromEntries(await Promise.all(names.map(digest)));
 }
 
 /** The identities of the endpoints, by the type of their service. */
-async function endpointsOf(): Promise<Record<string, string[]>> {
-  const keystone = `${name}_keystone__keystone`;
-  const text = await sql(
+async function getEndpointIds(): Promise<Record<string, string[]>> {
+  const keystone = `${controlPlaneName}_keystone__keystone`;
+  const text = await runControlPlaneSql(
     `SELECT s.type, e.id FROM ${keystone}.endpoint e JOIN ${keystone}.service s ON s.id = e.service_id ORDER BY e.id;`,
   );
-  const found: Record<string, string[]> = {};
+  const idsByType: Record<string, string[]> = {};
   for (const line of text.trim().split('\n')) {
     const [type = '', id = ''] = line.split('\t');
-    found[type] = [...(found[type] ?? []), id];
+    idsByType[type] = [...(idsByType[type] ?? []), id];
   }
-  return found;
+  return idsByType;
 }

@@ -1,93 +1,113 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { condition, crash, leader, secret } from '../support/cloud.ts';
-import { useFixture } from '../support/fixture.ts';
-import { kubectl, list, until } from '../support/kubectl.ts';
+import { waitForCondition, crashOperatorPod, waitForLeaderPod, readSecretData } from '../support/cloud.ts';
+import { useDeploymentFixture } from '../support/fixture.ts';
+import { kubectl, listObjects, waitFor } from '../support/kubectl.ts';
 import {
-  crashPod,
-  disturb,
-  killPods,
-  readyAgain,
-  rotate,
-  sql,
-  standing,
-  table,
-  workloads,
-  type Disturbance,
+  crashPodContainer,
+  expectRecoveryFrom,
+  killComponentPods,
+  waitForStableReady,
+  rotateSecretAndWait,
+  runControlPlaneSql,
+  readPersistentState,
+  formatDisruptionReport,
+  checksAffectedByWorkload,
+  type Disruption,
 } from '../support/life.ts';
-import { asked, type Asked } from '../support/requests.ts';
-import { again, cloud, name } from '../support/whole-cloud.ts';
-import { patch } from '../support/control-plane.ts';
-import { annotate, bringUp, tagImages, uids } from './cloud.ts';
+import { readOnlyApiChecks, type ApiCheckName } from '../support/requests.ts';
+import { rerunJobPod, controlPlaneNamespace, controlPlaneName } from '../support/whole-cloud.ts';
+import { patchControlPlaneSpec } from '../support/control-plane.ts';
+import { setOperatorAnnotation, deployControlPlaneWithTraffic, tagKollaImages, listUids } from './cloud.ts';
 
-const images = ['glance', 'image bytes'] as const;
+const glanceChecks = ['glance', 'image bytes'] as const;
 /** The services with a database, and whose requests may fail while theirs is out. */
-const apis: Readonly<Record<string, readonly Asked[]>> = {
-  keystone: asked,
-  glance: images,
+const checksByService: Readonly<Record<string, readonly ApiCheckName[]>> = {
+  keystone: readOnlyApiChecks,
+  glance: glanceChecks,
   placement: ['placement'],
   neutron: ['neutron'],
   nova: ['nova'],
 };
 
-const fixture = useFixture([cloud], bringUp);
+const fixture = useDeploymentFixture([controlPlaneNamespace], deployControlPlaneWithTraffic);
 
 describe('Life of a whole cloud', () => {
-  afterAll(() => console.log(table()));
+  afterAll(() => console.log(formatDisruptionReport()));
 
-  const each = Object.entries({ ...workloads.daemons, ...workloads.apis, ...workloads.stores });
-  it.each(each)('loses the Pod of %s, and nothing else', async (component, mayFail) => {
-    await disturb({ what: `Pod killed: ${component}`, change: () => killPods(component), mayFail });
+  const components = Object.entries({
+    ...checksAffectedByWorkload.daemons,
+    ...checksAffectedByWorkload.apis,
+    ...checksAffectedByWorkload.stores,
+  });
+  it.each(components)('loses the Pod of %s, and nothing else', async (component, mayFail) => {
+    await expectRecoveryFrom({
+      description: `Pod killed: ${component}`,
+      change: () => killComponentPods(component),
+      mayFail,
+    });
   });
 
   it('loses every Pod at once', async () => {
-    await disturb({ what: 'every Pod killed', change: () => killPods(), mayFail: asked, seconds: 300 });
+    await expectRecoveryFrom({
+      description: 'every Pod killed',
+      change: () => killComponentPods(),
+      mayFail: readOnlyApiChecks,
+      timeoutSeconds: 300,
+    });
   });
 
   it.each([
-    { pod: 'mariadb-0', mayFail: asked },
+    { pod: 'mariadb-0', mayFail: readOnlyApiChecks },
     { pod: 'rabbitmq-0', mayFail: [] },
   ])('goes through a crash of $pod', async ({ pod, mayFail }) => {
-    await disturb({ what: `crash of ${pod}`, change: () => crashPod(`${name}-${pod}`), mayFail });
+    await expectRecoveryFrom({
+      description: `crash of ${pod}`,
+      change: () => crashPodContainer(`${controlPlaneName}-${pod}`),
+      mayFail,
+    });
   });
 
   it('is as it was when the Pod of each Job is run once more', async () => {
-    const said: string[] = [];
-    await disturb({
-      what: 'the Pod of each Job run once more',
+    const failures: string[] = [];
+    await expectRecoveryFrom({
+      description: 'the Pod of each Job run once more',
       change: async () => {
-        for (const job of await list(cloud, 'jobs')) {
-          const { ok, text } = await again(job.metadata.name);
-          if (!ok) said.push(`${job.metadata.name}: ${text}`);
+        for (const job of await listObjects(controlPlaneNamespace, 'jobs')) {
+          const { ok, text } = await rerunJobPod(job.metadata.name);
+          if (!ok) failures.push(`${job.metadata.name}: ${text}`);
         }
       },
-      seconds: 60,
+      timeoutSeconds: 60,
     });
-    expect(said).toEqual([]);
+    expect(failures).toEqual([]);
   });
 
-  it.each(rotations())('rotates $what', async ({ change, reruns = [], mayFail = [], what }) => {
-    await disturb({ what: `rotated: ${what}`, change, reruns, mayFail });
+  it.each(rotationScenarios())('rotates $description', async ({ change, reruns = [], mayFail = [], description }) => {
+    await expectRecoveryFrom({ description: `rotated: ${description}`, change, reruns, mayFail });
   });
 
   it('rotates the token keys by the clock, without another Pod', async () => {
-    const before = await uids('pods', '-l', 'app.kubernetes.io/name=keystone,app.kubernetes.io/component=api');
-    const keys = async () => Object.keys(await secret(cloud, `${name}-keystone-fernet-keys`)).length;
-    const had = await keys();
-    await disturb({
-      what: 'fernet-keys, as if a day had gone',
+    const before = await listUids('pods', '-l', 'app.kubernetes.io/name=keystone,app.kubernetes.io/component=api');
+    const countFernetKeys = async () =>
+      Object.keys(await readSecretData(controlPlaneNamespace, `${controlPlaneName}-keystone-fernet-keys`)).length;
+    const initialKeyCount = await countFernetKeys();
+    await expectRecoveryFrom({
+      description: 'fernet-keys, as if a day had gone',
       change: async () => {
         const yesterday = new Date(Date.now() - 25 * 3_600_000).toISOString();
         const annotation = `openstack.k8s.io/rotated-at=${yesterday}`;
-        const wanted = ['secret', `${name}-keystone-fernet-keys`, '--overwrite', annotation];
-        await kubectl(['annotate', '-n', cloud, ...wanted]);
-        await until('another token key', 60, async () => (await keys()) > had);
+        const args = ['secret', `${controlPlaneName}-keystone-fernet-keys`, '--overwrite', annotation];
+        await kubectl(['annotate', '-n', controlPlaneNamespace, ...args]);
+        await waitFor('another token key', 60, async () => (await countFernetKeys()) > initialKeyCount);
       },
     });
-    expect(await uids('pods', '-l', 'app.kubernetes.io/name=keystone,app.kubernetes.io/component=api')).toEqual(before);
+    expect(await listUids('pods', '-l', 'app.kubernetes.io/name=keystone,app.kubernetes.io/component=api')).toEqual(
+      before,
+    );
   });
 
   it.each([
-    { service: 'glance', names: ['glance-api'], reruns: ['glance-db-sync'], mayFail: images },
+    { service: 'glance', names: ['glance-api'], reruns: ['glance-db-sync'], mayFail: glanceChecks },
     {
       service: 'nova',
       names: ['nova-api', 'nova-conductor', 'nova-scheduler', 'nova-novncproxy', 'nova-compute'],
@@ -96,12 +116,12 @@ describe('Life of a whole cloud', () => {
     },
   ])(
     'rolls another image of $service out, schema first',
-    async ({ service, names: [first = '', ...more], ...rest }) => {
+    async ({ service, names: [first = '', ...otherImages], ...rest }) => {
       const tag = `2026.1-of-${Date.now()}`;
-      tagImages(tag, first, ...more);
-      await disturb({
-        what: `another image: ${service}`,
-        change: () => patch({ [service]: { image: `quay.io/openstack.kolla/${first}:${tag}` } }),
+      tagKollaImages(tag, first, ...otherImages);
+      await expectRecoveryFrom({
+        description: `another image: ${service}`,
+        change: () => patchControlPlaneSpec({ [service]: { image: `quay.io/openstack.kolla/${first}:${tag}` } }),
         ...rest,
       });
     },
@@ -109,63 +129,68 @@ describe('Life of a whole cloud', () => {
 
   it.each([2, 1])('scales Keystone, Placement, Neutron and Nova to %i', async (replicas) => {
     const services = ['keystone', 'placement', 'neutron', 'nova'];
-    await disturb({
-      what: `scaled to ${replicas}`,
-      change: () => patch(Object.fromEntries(services.map((service) => [service, { replicas }]))),
+    await expectRecoveryFrom({
+      description: `scaled to ${replicas}`,
+      change: () => patchControlPlaneSpec(Object.fromEntries(services.map((service) => [service, { replicas }]))),
     });
-    expect(await list(cloud, 'pods', '-l', 'app.kubernetes.io/component=api')).toHaveLength(1 + 3 * replicas);
+    expect(await listObjects(controlPlaneNamespace, 'pods', '-l', 'app.kubernetes.io/component=api')).toHaveLength(
+      1 + 3 * replicas,
+    );
   });
 
   it('changes nothing while it is paused, and goes on when it may', async () => {
-    const placement = `placement/${name}-placement`;
-    const replicas = async (resource: string) => {
-      return Number(await kubectl(['get', '-n', cloud, resource, '-o', 'jsonpath={.spec.replicas}']));
+    const placement = `placement/${controlPlaneName}-placement`;
+    const getReplicas = async (resource: string) => {
+      return Number(await kubectl(['get', '-n', controlPlaneNamespace, resource, '-o', 'jsonpath={.spec.replicas}']));
     };
-    await annotate(placement, 'paused=true');
+    await setOperatorAnnotation(placement, 'paused=true');
     try {
-      await patch({ placement: { replicas: 2 } });
-      await until('Placement to be told', 30, async () => (await replicas(placement)) === 2);
-      await condition(cloud, placement, 'Ready=false', 30);
-      expect(await replicas(`deployment/${name}-placement-api`)).toBe(1);
+      await patchControlPlaneSpec({ placement: { replicas: 2 } });
+      await waitFor('Placement to be told', 30, async () => (await getReplicas(placement)) === 2);
+      await waitForCondition(controlPlaneNamespace, placement, 'Ready=false', 30);
+      expect(await getReplicas(`deployment/${controlPlaneName}-placement-api`)).toBe(1);
     } finally {
-      await annotate(placement, 'paused-');
+      await setOperatorAnnotation(placement, 'paused-');
     }
-    await readyAgain(90);
-    expect(await replicas(`deployment/${name}-placement-api`)).toBe(2);
-    await disturb({ what: 'scaled back', change: () => patch({ placement: { replicas: 1 } }) });
+    await waitForStableReady(90);
+    expect(await getReplicas(`deployment/${controlPlaneName}-placement-api`)).toBe(2);
+    await expectRecoveryFrom({
+      description: 'scaled back',
+      change: () => patchControlPlaneSpec({ placement: { replicas: 1 } }),
+    });
   });
 
   it('tries a failed Job again when it is told to', async () => {
-    const placement = `placement/${name}-placement`;
-    const job = `job/${name}-placement-db-create`;
-    await disturb({
-      what: 'a Job failed, and was told to retry',
+    const placement = `placement/${controlPlaneName}-placement`;
+    const job = `job/${controlPlaneName}-placement-db-create`;
+    await expectRecoveryFrom({
+      description: 'a Job failed, and was told to retry',
       change: async () => {
-        await sql(`REVOKE CREATE ON *.* FROM 'root'@'%'`);
+        await runControlPlaneSql(`REVOKE CREATE ON *.* FROM 'root'@'%'`);
         try {
-          await rotate('placement', 'placement', 'db-password', 'placement-db-password');
-          await condition(cloud, job, 'Failed', 120);
+          await rotateSecretAndWait('placement', 'placement', 'db-password', 'placement-db-password');
+          await waitForCondition(controlPlaneNamespace, job, 'Failed', 120);
         } finally {
-          await sql(`GRANT CREATE ON *.* TO 'root'@'%'`);
+          await runControlPlaneSql(`GRANT CREATE ON *.* TO 'root'@'%'`);
         }
-        await annotate(placement, `retry=${Date.now()}`);
-        await condition(cloud, job, 'Complete', 60);
+        await setOperatorAnnotation(placement, `retry=${Date.now()}`);
+        await waitForCondition(controlPlaneNamespace, job, 'Complete', 60);
       },
       reruns: ['placement-db-create'],
       mayFail: ['placement'],
     });
   });
 
-  it.each(rotations().filter(({ onLeader }) => onLeader === true))(
-    'loses the leader in the middle of $what',
-    async ({ change, what, ...rest }) => {
-      const leads = await leader();
-      await disturb({
-        what: `leader crashed: ${what}`,
+  it.each(rotationScenarios().filter(({ onLeader }) => onLeader === true))(
+    'loses the leader in the middle of $description',
+    async ({ change, description, ...rest }) => {
+      const leaderPod = await waitForLeaderPod();
+      await expectRecoveryFrom({
+        description: `leader crashed: ${description}`,
         change: async () => {
           await change();
-          await crash(leads);
-          await leader(leads);
+          await crashOperatorPod(leaderPod);
+          await waitForLeaderPod(leaderPod);
         },
         reruns: rest.reruns ?? [],
         mayFail: rest.mayFail ?? [],
@@ -175,21 +200,21 @@ describe('Life of a whole cloud', () => {
 
   it('runs no Job again because Jobs were deleted', async () => {
     fixture.discard();
-    await kubectl(['delete', 'jobs', '-n', cloud, '--all']);
-    await disturb({
-      what: 'Jobs deleted',
-      change: () => annotate(`openstackcontrolplane/${name}`, `reconcile-at=${Date.now()}`),
+    await kubectl(['delete', 'jobs', '-n', controlPlaneNamespace, '--all']);
+    await expectRecoveryFrom({
+      description: 'Jobs deleted',
+      change: () => setOperatorAnnotation(`openstackcontrolplane/${controlPlaneName}`, `reconcile-at=${Date.now()}`),
     });
-    expect((await standing()).jobs).toEqual({});
+    expect((await readPersistentState()).jobs).toEqual({});
   });
 });
 
 /** Everything that can be rotated, what runs anew for it, and whose requests may fail meanwhile. */
-function rotations(): (Disturbance & { onLeader?: boolean })[] {
-  const passwords = Object.entries(apis).flatMap(([service, mayFail]) => [
+function rotationScenarios(): (Disruption & { onLeader?: boolean })[] {
+  const passwords = Object.entries(checksByService).flatMap(([service, mayFail]) => [
     {
-      what: `db-password of ${service}`,
-      change: () => rotate(service, service, 'db-password', `${service}-db-password`),
+      description: `db-password of ${service}`,
+      change: () => rotateSecretAndWait(service, service, 'db-password', `${service}-db-password`),
       reruns: [`${service}-db-create`],
       mayFail,
       onLeader: ['keystone', 'glance', 'nova'].includes(service),
@@ -198,8 +223,8 @@ function rotations(): (Disturbance & { onLeader?: boolean })[] {
       ? []
       : [
           {
-            what: `service-password of ${service}`,
-            change: () => rotate(service, service, 'service-password', `${service}-service-password`),
+            description: `service-password of ${service}`,
+            change: () => rotateSecretAndWait(service, service, 'service-password', `${service}-service-password`),
             reruns: [`${service}-endpoint-create`],
             mayFail,
             onLeader: service === 'nova',
@@ -209,20 +234,23 @@ function rotations(): (Disturbance & { onLeader?: boolean })[] {
   return [
     ...passwords,
     {
-      what: 'admin-password',
-      change: () => rotate('keystone', 'keystone', 'admin-password', 'keystone-admin-password'),
+      description: 'admin-password',
+      change: () => rotateSecretAndWait('keystone', 'keystone', 'admin-password', 'keystone-admin-password'),
       reruns: ['keystone-bootstrap'],
       onLeader: true,
     },
-    { what: 'fernet-keys', change: () => rotate('keystone', 'keystone', 'fernet-keys', 'keystone-fernet-keys') },
     {
-      what: 'password of RabbitMQ',
-      change: () => rotate('rabbitmq', 'rabbitmq', 'password', 'rabbitmq-credentials'),
+      description: 'fernet-keys',
+      change: () => rotateSecretAndWait('keystone', 'keystone', 'fernet-keys', 'keystone-fernet-keys'),
+    },
+    {
+      description: 'password of RabbitMQ',
+      change: () => rotateSecretAndWait('rabbitmq', 'rabbitmq', 'password', 'rabbitmq-credentials'),
       onLeader: true,
     },
     {
-      what: 'metadata-secret',
-      change: () => rotate('neutron', 'neutron', 'metadata-secret', 'neutron-metadata-secret'),
+      description: 'metadata-secret',
+      change: () => rotateSecretAndWait('neutron', 'neutron', 'metadata-secret', 'neutron-metadata-secret'),
     },
   ];
 }

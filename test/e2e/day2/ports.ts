@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { tlsPort } from '../../../src/machines/engine/reached.ts';
-import { get, kubectl } from '../support/kubectl.ts';
-import { cloud, name } from '../support/whole-cloud.ts';
+import { getObject, kubectl } from '../support/kubectl.ts';
+import { controlPlaneNamespace, controlPlaneName } from '../support/whole-cloud.ts';
 
-const apis = {
+const apiPorts = {
   'keystone-api': 5000,
   'glance-api': 9292,
   'placement-api': 8778,
@@ -14,8 +14,8 @@ const apis = {
 };
 
 /** Server → who is let in: as it should be, by another authority, without TLS, by an expired one, by another name. */
-export const expected = {
-  ...Object.fromEntries(Object.keys(apis).map((api) => [api, 'let refused refused refused refused'])),
+export const expectedTlsResults = {
+  ...Object.fromEntries(Object.keys(apiPorts).map((api) => [api, 'let refused refused refused refused'])),
   mariadb: 'let refused let refused refused',
   rabbitmq: 'let refused let refused let',
   'ovn-nb-db': 'let refused refused refused let',
@@ -23,38 +23,59 @@ export const expected = {
 };
 
 /** The same as it is seen from a Pod of Neutron. `authority`: the Secret of who has signed for the APIs. */
-export async function tried(authority: string): Promise<unknown> {
-  const signer = await dataOf(authority);
-  const broker = await dataOf(`${name}-rabbitmq-credentials`);
-  const { password } = await dataOf(`${name}-neutron-db-password`);
-  const ofApis = { by: 'http', authority: signer['tls.crt'], key: signer['tls.key'] };
-  const ofOVN = { by: 'ovsdb', ...(await own('ovn-transport')) };
+export async function probeTlsPorts(caSecretName: string): Promise<unknown> {
+  const apiCa = await readSecretData(caSecretName);
+  const broker = await readSecretData(`${controlPlaneName}-rabbitmq-credentials`);
+  const { password } = await readSecretData(`${controlPlaneName}-neutron-db-password`);
+  const apiOptions = { by: 'http', authority: apiCa['tls.crt'], key: apiCa['tls.key'] };
+  const ovnOptions = { by: 'ovsdb', ...(await readTlsMaterial('ovn-transport')) };
   const servers = {
-    ...Object.fromEntries(Object.entries(apis).map(([api, port]) => [api, { ...ofApis, port: tlsPort(port) }])),
-    mariadb: { by: 'sql', port: 3306, user: `${name}_neutron__neutron`, password, ...(await own('mariadb-tls')) },
+    ...Object.fromEntries(Object.entries(apiPorts).map(([api, port]) => [api, { ...apiOptions, port: tlsPort(port) }])),
+    mariadb: {
+      by: 'sql',
+      port: 3306,
+      user: `${controlPlaneName}_neutron__neutron`,
+      password,
+      ...(await readTlsMaterial('mariadb-tls')),
+    },
     rabbitmq: {
       by: 'broker',
       port: 5671,
       plain: 5672,
       user: broker['username'],
       password: broker['password'],
-      ...(await own('rabbitmq-tls')),
+      ...(await readTlsMaterial('rabbitmq-tls')),
     },
-    'ovn-nb-db': { ...ofOVN, port: 6641 },
-    'ovn-sb-db': { ...ofOVN, port: 6642 },
+    'ovn-nb-db': { ...ovnOptions, port: 6641 },
+    'ovn-sb-db': { ...ovnOptions, port: 6642 },
   };
-  const given = Object.entries(servers).map(([of, server]) => [of, { ...server, host: `${name}-${of}.${cloud}.svc` }]);
+  const entries = Object.entries(servers).map(([serverName, server]) => [
+    serverName,
+    { ...server, host: `${controlPlaneName}-${serverName}.${controlPlaneNamespace}.svc` },
+  ]);
   const program = readFileSync(new URL('ports.py', import.meta.url), 'utf8');
-  const python = ['exec', '-i', '-n', cloud, `deployment/${name}-neutron-server`, '--', 'python3', '-'];
-  return JSON.parse(await kubectl(python, `given = ${JSON.stringify(Object.fromEntries(given))}\n${program}`));
+  const python = [
+    'exec',
+    '-i',
+    '-n',
+    controlPlaneNamespace,
+    `deployment/${controlPlaneName}-neutron-server`,
+    '--',
+    'python3',
+    '-',
+  ];
+  return JSON.parse(await kubectl(python, `given = ${JSON.stringify(Object.fromEntries(entries))}\n${program}`));
 }
 
-async function own(secret: string) {
-  const [leaf, ca] = [await dataOf(`${name}-${secret}`), await dataOf(`${name}-${secret}-ca`)];
+async function readTlsMaterial(secret: string) {
+  const [leaf, ca] = [
+    await readSecretData(`${controlPlaneName}-${secret}`),
+    await readSecretData(`${controlPlaneName}-${secret}-ca`),
+  ];
   return { authority: ca['tls.crt'], key: ca['tls.key'], certificate: leaf['tls.crt'], leafKey: leaf['tls.key'] };
 }
 
-async function dataOf(secret: string): Promise<Record<string, string>> {
-  const data = (await get(cloud, 'secret', secret))?.['data'] as Record<string, string>;
+async function readSecretData(secret: string): Promise<Record<string, string>> {
+  const data = (await getObject(controlPlaneNamespace, 'secret', secret))?.['data'] as Record<string, string>;
   return Object.fromEntries(Object.entries(data).map(([key, value]) => [key, atob(value)]));
 }

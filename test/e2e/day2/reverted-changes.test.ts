@@ -1,53 +1,60 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../../src/kube/object.ts';
-import { condition, installOperator, makeNamespace, rootSql, tagImage, untagImage } from '../support/cloud.ts';
-import { useFixture } from '../support/fixture.ts';
-import { apply, get, kubectl, list, until } from '../support/kubectl.ts';
-import { ask, keystoneImage, token } from '../support/openstack.ts';
+import {
+  waitForCondition,
+  installOperator,
+  createRestrictedNamespace,
+  runSqlAsRoot,
+  tagImage,
+  untagImage,
+} from '../support/cloud.ts';
+import { useDeploymentFixture } from '../support/fixture.ts';
+import { applyObject, getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
+import { runOpenStackScript, keystoneImage, issueAdminToken } from '../support/openstack.ts';
 
-const cloud = 'taken-back';
+const namespace = 'taken-back';
 const keystone = 'keystone/keystone';
-const [first, second] = ['the-first-password', 'the-second-password'];
+const [firstPassword, secondPassword] = ['the-first-password', 'the-second-password'];
 
-useFixture([cloud], async () => {
+useDeploymentFixture([namespace], async () => {
   await installOperator();
-  await makeNamespace(cloud);
-  await give(first);
+  await createRestrictedNamespace(namespace);
+  await applyPasswordSecret(firstPassword);
   const apiVersion = 'openstack.k8s.io/v1alpha1';
   const database = { secretName: 'mine' };
-  await kubectl(['apply', '-n', cloud, '-f', 'samples/mariadb.yaml', '-f', 'samples/memcached.yaml']);
-  await apply({
+  await kubectl(['apply', '-n', namespace, '-f', 'samples/mariadb.yaml', '-f', 'samples/memcached.yaml']);
+  await applyObject({
     apiVersion,
     kind: 'Keystone',
-    metadata: { name: 'keystone', namespace: cloud },
+    metadata: { name: 'keystone', namespace },
     spec: { database },
   });
-  await condition(cloud, keystone, 'Ready');
+  await waitForCondition(namespace, keystone, 'Ready');
 });
 
 describe('A change that is reverted before it completes', () => {
   it('comes up with the database password that its user gives', async () => {
-    expect([await isLetIn(first), await isLetIn(second)]).toEqual([true, false]);
+    expect([await isPasswordAccepted(firstPassword), await isPasswordAccepted(secondPassword)]).toEqual([true, false]);
   });
 
   it('runs nothing of an image that could not be had when it was taken back, though it can be had later', async () => {
     const image = `${keystoneImage}-${randomUUID().slice(0, 8)}`;
-    const pods = await apiPods();
+    const pods = await listApiPodUids();
     await setImage(image);
-    await until('a Pod to wait for the image', 60, async () =>
-      (await list(cloud, 'pods', ...component('db-sync'))).some(
-        (pod) => imageIn(pod['spec']) === image && isWaitingForImage(pod),
+    await waitFor('a Pod to wait for the image', 60, async () =>
+      (await listObjects(namespace, 'pods', ...componentSelector('db-sync'))).some(
+        (pod) => firstContainerImage(pod['spec']) === image && isWaitingForImage(pod),
       ),
     );
     await setImage(null);
-    await until('nothing to wish for the image', 60, async () => (await wishesFor(image)).length === 0);
-    await condition(cloud, keystone, 'Ready');
+    await waitFor('nothing to wish for the image', 60, async () => (await findObjectsUsingImage(image)).length === 0);
+    await waitForCondition(namespace, keystone, 'Ready');
     tagImage(keystoneImage, image);
     try {
-      expect(await ask(cloud, 'openstack token issue', { image })).toMatchObject({ ok: true });
-      expect(await wishesFor(image)).toEqual([]);
-      expect(await pulled(image)).toEqual([]);
+      expect(await runOpenStackScript(namespace, 'openstack token issue', { image })).toMatchObject({ ok: true });
+      expect(await findObjectsUsingImage(image)).toEqual([]);
+      expect(await findPodsThatPulled(image)).toEqual([]);
     } finally {
       untagImage(image);
     }
@@ -55,54 +62,54 @@ describe('A change that is reverted before it completes', () => {
       ['job', 'keystone-db-sync'],
       ['deployment', 'keystone-api'],
     ] as const)
-      expect(imageIn(template(await get(cloud, type, name)))).toBe(keystoneImage);
-    expect(await apiPods()).toEqual(pods);
-    expect(await token(cloud)).toMatch(/^gAAAA/);
+      expect(firstContainerImage(podSpecOf(await getObject(namespace, type, name)))).toBe(keystoneImage);
+    expect(await listApiPodUids()).toEqual(pods);
+    expect(await issueAdminToken(namespace)).toMatch(/^gAAAA/);
   });
 
   it('has the first password, and no other, when a second is taken back while it is being set', async () => {
-    const before = await createJob();
-    const letGo = await holdDatabase();
-    await give(second);
-    const between = await until('the Job that sets the second to run', 60, async () => {
-      const uid = await createJob();
-      const pods = await list(cloud, 'pods', ...component('db-create'));
+    const before = await getDbCreateJobUid();
+    const unlockDatabase = await lockDatabase();
+    await applyPasswordSecret(secondPassword);
+    const secondJobUid = await waitFor('the Job that sets the second to run', 60, async () => {
+      const uid = await getDbCreateJobUid();
+      const pods = await listObjects(namespace, 'pods', ...componentSelector('db-create'));
       return uid !== before && pods.length === 1 && phaseOf(pods[0]) === 'Running' && uid;
     });
-    await give(first);
-    await until('Keystone to wait for the end of that Job', 60, async () => {
-      const said = await kubectl(['get', '-n', cloud, keystone, '-o', 'jsonpath={.status.conditions}']);
-      return said.includes('"OldRunActive"');
+    await applyPasswordSecret(firstPassword);
+    await waitFor('Keystone to wait for the end of that Job', 60, async () => {
+      const output = await kubectl(['get', '-n', namespace, keystone, '-o', 'jsonpath={.status.conditions}']);
+      return output.includes('"OldRunActive"');
     });
-    expect(await createJob()).toBe(between);
-    await letGo();
-    await condition(cloud, keystone, 'Ready');
-    expect([await isLetIn(first), await isLetIn(second)]).toEqual([true, false]);
-    expect([before, between]).not.toContain(await createJob());
-    expect(await token(cloud)).toMatch(/^gAAAA/);
+    expect(await getDbCreateJobUid()).toBe(secondJobUid);
+    await unlockDatabase();
+    await waitForCondition(namespace, keystone, 'Ready');
+    expect([await isPasswordAccepted(firstPassword), await isPasswordAccepted(secondPassword)]).toEqual([true, false]);
+    expect([before, secondJobUid]).not.toContain(await getDbCreateJobUid());
+    expect(await issueAdminToken(namespace)).toMatch(/^gAAAA/);
   });
 });
 
 /** The user's Secret with the password. */
-function give(password: string): Promise<string> {
-  return apply({
+function applyPasswordSecret(password: string): Promise<string> {
+  return applyObject({
     apiVersion: 'v1',
     kind: 'Secret',
-    metadata: { name: 'mine', namespace: cloud },
+    metadata: { name: 'mine', namespace },
     stringData: { password },
   });
 }
 
 function setImage(image: string | null): Promise<string> {
-  return kubectl(['patch', '-n', cloud, keystone, '--type=merge', '-p', JSON.stringify({ spec: { image } })]);
+  return kubectl(['patch', '-n', namespace, keystone, '--type=merge', '-p', JSON.stringify({ spec: { image } })]);
 }
 
 /** Whether the database lets Keystone in with this password, as a client from elsewhere is. */
-async function isLetIn(password: string): Promise<boolean> {
-  const client = ['mariadb', '--no-defaults', '--protocol=tcp', `--host=mariadb.${cloud}.svc`, '--user=keystone'];
+async function isPasswordAccepted(password: string): Promise<boolean> {
+  const client = ['mariadb', '--no-defaults', '--protocol=tcp', `--host=mariadb.${namespace}.svc`, '--user=keystone'];
   try {
-    const asked = [`--password=${password}`, 'keystone', '--execute=SELECT 1'];
-    await kubectl(['exec', '-n', cloud, 'mariadb-0', '--', ...client, ...asked]);
+    const args = [`--password=${password}`, 'keystone', '--execute=SELECT 1'];
+    await kubectl(['exec', '-n', namespace, 'mariadb-0', '--', ...client, ...args]);
     return true;
   } catch (error) {
     if (String(error).includes('Access denied for user')) return false;
@@ -111,43 +118,48 @@ async function isLetIn(password: string): Promise<boolean> {
 }
 
 /** Lets nothing in the database be changed until the answer is called: who wants to, waits. */
-async function holdDatabase(): Promise<() => Promise<void>> {
-  const held = root('FLUSH TABLES WITH READ LOCK; SELECT SLEEP(600)').catch(String);
-  const id = await until('the database to be held', 20, async () => {
-    const said = await root("SELECT ID FROM information_schema.PROCESSLIST WHERE INFO = 'SELECT SLEEP(600)'");
-    return /\d+/.exec(said)?.[0];
+async function lockDatabase(): Promise<() => Promise<void>> {
+  const lockSession = runAsRoot('FLUSH TABLES WITH READ LOCK; SELECT SLEEP(600)').catch(String);
+  const id = await waitFor('the database to be held', 20, async () => {
+    const output = await runAsRoot("SELECT ID FROM information_schema.PROCESSLIST WHERE INFO = 'SELECT SLEEP(600)'");
+    return /\d+/.exec(output)?.[0];
   });
   return async () => {
-    await root(`KILL ${id}`);
-    await held;
+    await runAsRoot(`KILL ${id}`);
+    await lockSession;
   };
 }
 
-const root = (statements: string): Promise<string> => rootSql(cloud, 'mariadb-0', statements);
+const runAsRoot = (statements: string): Promise<string> => runSqlAsRoot(namespace, 'mariadb-0', statements);
 
-async function createJob(): Promise<string | undefined> {
-  return (await get(cloud, 'job', 'keystone-db-create'))?.metadata.uid;
+async function getDbCreateJobUid(): Promise<string | undefined> {
+  return (await getObject(namespace, 'job', 'keystone-db-create'))?.metadata.uid;
 }
 
-function component(name: string): string[] {
+function componentSelector(name: string): string[] {
   return ['-l', `app.kubernetes.io/name=keystone,app.kubernetes.io/component=${name}`];
 }
 
-async function apiPods(): Promise<(string | undefined)[]> {
-  return (await list(cloud, 'pods', ...component('api'))).map(({ metadata }) => metadata.uid);
+async function listApiPodUids(): Promise<(string | undefined)[]> {
+  return (await listObjects(namespace, 'pods', ...componentSelector('api'))).map(({ metadata }) => metadata.uid);
 }
 
 /** What of the cloud is, or would make, a Pod of this image. */
-async function wishesFor(image: string): Promise<string[]> {
-  const all = await list(cloud, 'pods,jobs,deployments,replicasets', '-l', 'app.kubernetes.io/name=keystone');
+async function findObjectsUsingImage(image: string): Promise<string[]> {
+  const all = await listObjects(
+    namespace,
+    'pods,jobs,deployments,replicasets',
+    '-l',
+    'app.kubernetes.io/name=keystone',
+  );
   return all
-    .filter((each) => JSON.stringify(each['spec']).includes(`"${image}"`))
+    .filter((object) => JSON.stringify(object['spec']).includes(`"${image}"`))
     .map(({ kind, metadata }) => `${kind}/${metadata.name}`);
 }
 
 /** The Pods of the cloud that ever had this image to run. */
-async function pulled(image: string): Promise<string[]> {
-  const events = (await list(cloud, 'events')) as unknown as {
+async function findPodsThatPulled(image: string): Promise<string[]> {
+  const events = (await listObjects(namespace, 'events')) as unknown as {
     reason: string;
     message: string;
     involvedObject: { name: string };
@@ -169,10 +181,10 @@ function phaseOf(pod: KubeObject | undefined): string | undefined {
   return (pod?.['status'] as { phase?: string } | undefined)?.phase;
 }
 
-function imageIn(spec: unknown): string | undefined {
+function firstContainerImage(spec: unknown): string | undefined {
   return (spec as { containers: { image: string }[] } | undefined)?.containers[0]?.image;
 }
 
-function template(workload: KubeObject | undefined): unknown {
+function podSpecOf(workload: KubeObject | undefined): unknown {
   return (workload?.['spec'] as { template: { spec: object } } | undefined)?.template.spec;
 }

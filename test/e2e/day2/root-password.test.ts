@@ -1,34 +1,48 @@
 import { expect, it } from 'vitest';
-import { rootSql, secret } from '../support/cloud.ts';
-import { useFixture } from '../support/fixture.ts';
-import { areEqual, begin, grow, members, namespace, whileWriting } from '../support/galera.ts';
-import { get, kubectl, until } from '../support/kubectl.ts';
-import { settled } from '../support/members.ts';
+import { runSqlAsRoot, readSecretData } from '../support/cloud.ts';
+import { useDeploymentFixture } from '../support/fixture.ts';
+import {
+  expectEqualChecksums,
+  deploySingleMariaDB,
+  scaleToGaleraCluster,
+  galeraMemberPods,
+  galeraNamespace,
+  runWithWriteLoad,
+} from '../support/galera.ts';
+import { getObject, kubectl, waitFor } from '../support/kubectl.ts';
+import { waitForReadyMembers } from '../support/members.ts';
 
-useFixture([namespace], async () => {
-  await begin();
-  await whileWriting();
+useDeploymentFixture([galeraNamespace], async () => {
+  await deploySingleMariaDB();
+  await runWithWriteLoad();
 });
 
-const currentPassword = async (): Promise<string> => (await secret(namespace, 'm-root-password'))['password'] ?? '';
+const currentPassword = async (): Promise<string> =>
+  (await readSecretData(galeraNamespace, 'm-root-password'))['password'] ?? '';
 const annotate = (annotation: string): Promise<string> =>
-  kubectl(['annotate', '--overwrite', '-n', namespace, 'mariadb/m', `openstack.k8s.io/${annotation}`]);
+  kubectl(['annotate', '--overwrite', '-n', galeraNamespace, 'mariadb/m', `openstack.k8s.io/${annotation}`]);
 const inPod = (pod: string, script: string, input?: string): Promise<string> =>
-  kubectl(['exec', '-i', '-n', namespace, pod, '-c', 'mariadb', '--', 'sh', '-ec', script], input ?? '');
-const uidOf = async (pod: string): Promise<string | undefined> => (await get(namespace, 'pod', pod))?.metadata.uid;
+  kubectl(['exec', '-i', '-n', galeraNamespace, pod, '-c', 'mariadb', '--', 'sh', '-ec', script], input ?? '');
+const uidOf = async (pod: string): Promise<string | undefined> =>
+  (await getObject(galeraNamespace, 'pod', pod))?.metadata.uid;
 
 /** Whether the server in `pod` accepts this root password over TCP. Throws if the login fails for another reason. */
-async function accepts(pod: string, password: string): Promise<boolean> {
+async function acceptsRootPassword(pod: string, password: string): Promise<boolean> {
   const login = `mariadb --defaults-file=/tmp/login.cnf --host=127.0.0.1 --skip-ssl --execute 'DO 0' 2>&1 || true`;
   const output = await inPod(pod, `cat >/tmp/login.cnf; ${login}`, `[client]\nuser = root\npassword = ${password}\n`);
   if (output !== '' && !output.startsWith('ERROR 1045 ')) throw new Error(output);
   return output === '';
 }
 
-async function expectOnly(password: string, oldPassword: string, pods: readonly string[]): Promise<void> {
+async function expectOnlyNewPassword(password: string, oldPassword: string, pods: readonly string[]): Promise<void> {
   for (const pod of pods) {
-    await until(`${pod} to accept the root password`, 240, () => accepts(pod, password).catch(() => false), 1000);
-    expect(await accepts(pod, oldPassword), pod).toBe(false);
+    await waitFor(
+      `${pod} to accept the root password`,
+      240,
+      () => acceptsRootPassword(pod, password).catch(() => false),
+      1000,
+    );
+    expect(await acceptsRootPassword(pod, oldPassword), pod).toBe(false);
   }
 }
 
@@ -36,41 +50,44 @@ async function expectOnly(password: string, oldPassword: string, pods: readonly 
 async function rotate(nonce: string, pod: string): Promise<readonly [string, string]> {
   const [oldPassword, uid] = [await currentPassword(), await uidOf(pod)];
   await annotate(`rotate=root-password=${nonce}`);
-  await until(`${pod} to be replaced`, 120, async () => (await uidOf(pod)) !== uid);
+  await waitFor(`${pod} to be replaced`, 120, async () => (await uidOf(pod)) !== uid);
   return [oldPassword, await currentPassword()];
 }
 
 it('rotates the root password of a single server, and keeps it when an older dump is restored', async () => {
   const dump = await inPod('m-0', 'mariadb-dump --defaults-file=/etc/mariadb/local.cnf --all-databases');
   const [oldPassword, password] = await rotate('single', 'm-0');
-  await settled(namespace, 'mariadb/m', 1);
-  expect([await accepts('m-0', password), await accepts('m-0', oldPassword)]).toEqual([true, false]);
+  await waitForReadyMembers(galeraNamespace, 'mariadb/m', 1);
+  expect([await acceptsRootPassword('m-0', password), await acceptsRootPassword('m-0', oldPassword)]).toEqual([
+    true,
+    false,
+  ]);
 
-  await rootSql(namespace, 'm-0', `${dump}\nFLUSH PRIVILEGES;`);
-  await expectOnly(password, oldPassword, ['m-0']);
+  await runSqlAsRoot(galeraNamespace, 'm-0', `${dump}\nFLUSH PRIVILEGES;`);
+  await expectOnlyNewPassword(password, oldPassword, ['m-0']);
 });
 
 it('keeps Galera members, SST and Jobs working when a rotation stops after the first member', async () => {
-  await grow();
+  await scaleToGaleraCluster();
   const [oldPassword, password] = await rotate('galera', 'm-2');
   await annotate('paused=true');
   const uids = [await uidOf('m-0'), await uidOf('m-1')];
-  await expectOnly(password, oldPassword, members);
+  await expectOnlyNewPassword(password, oldPassword, galeraMemberPods);
 
   // Without its data directory, the member needs an SST from a donor that started with the old password.
   await inPod('m-2', 'touch /var/lib/mysql/data/sst_in_progress; rm /var/lib/mysql/data/grastate.dat');
-  await rootSql(namespace, 'm-2', 'SET wsrep_on = OFF; DELETE FROM written.rows');
+  await runSqlAsRoot(galeraNamespace, 'm-2', 'SET wsrep_on = OFF; DELETE FROM written.rows');
   await inPod('m-2', 'pkill -9 -x mariadbd');
   const state = "SHOW STATUS LIKE 'wsrep_local_state_comment'";
-  const isSynced = async () => (await rootSql(namespace, 'm-2', state).catch(() => '')).includes('Synced');
-  await until('m-2 to finish its SST', 240, isSynced, 1000);
-  await areEqual();
+  const isSynced = async () => (await runSqlAsRoot(galeraNamespace, 'm-2', state).catch(() => '')).includes('Synced');
+  await waitFor('m-2 to finish its SST', 240, isSynced, 1000);
+  await expectEqualChecksums();
   expect([await uidOf('m-0'), await uidOf('m-1')]).toEqual(uids);
   await inPod('m-0', "mariadb --defaults-file=/etc/mariadb/admin.cnf --execute 'CREATE DATABASE created_by_job'");
 
   await annotate('paused-');
-  await until('m-0 to be replaced', 240, async () => (await uidOf('m-0')) !== uids[0]);
-  await settled(namespace, 'mariadb/m', 3);
-  await expectOnly(password, oldPassword, members);
-  await areEqual();
+  await waitFor('m-0 to be replaced', 240, async () => (await uidOf('m-0')) !== uids[0]);
+  await waitForReadyMembers(galeraNamespace, 'mariadb/m', 3);
+  await expectOnlyNewPassword(password, oldPassword, galeraMemberPods);
+  await expectEqualChecksums();
 });

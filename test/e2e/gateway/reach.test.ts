@@ -1,21 +1,21 @@
 import { execFileSync } from 'node:child_process';
 import { beforeAll, expect, it } from 'vitest';
-import { reachedBy } from '../../../src/machines/engine/kind.ts';
+import { resolveIngressRules } from '../../../src/machines/engine/kind.ts';
 import { kinds } from '../../../src/machines/index.ts';
-import { condition, ensureOperator, makeNamespace } from '../support/cloud.ts';
-import { kubectl, list, until } from '../support/kubectl.ts';
-import { ask } from '../support/openstack.ts';
-import { applyControlPlane, cloud, controlPlane, name } from '../support/whole-cloud.ts';
+import { waitForCondition, ensureOperator, createRestrictedNamespace } from '../support/cloud.ts';
+import { kubectl, listObjects, waitFor } from '../support/kubectl.ts';
+import { runOpenStackScript } from '../support/openstack.ts';
+import { applyControlPlane, controlPlaneNamespace, controlPlaneRef, controlPlaneName } from '../support/whole-cloud.ts';
 
 /** A port of a Service of the cloud, and whose Pods are behind it. */
-interface Door {
-  readonly at: string;
+interface ServicePort {
+  readonly address: string;
   readonly kind: string;
   readonly port: number;
 }
 
 /** A workload of each kind that goes anywhere. */
-const from = {
+const clientWorkloads = {
   MariaDB: 'statefulset/cloud-mariadb',
   RabbitMQ: 'statefulset/cloud-rabbitmq',
   Memcached: 'deployment/cloud-memcached',
@@ -28,65 +28,78 @@ const from = {
 };
 const nodeCIDRs = ['10.88.0.1/32'];
 const spec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
-let doors: readonly Door[];
+let servicePorts: readonly ServicePort[];
 
 /** Tries all at once, and says which are open. */
-const script = (): string =>
-  `${doors.map(({ at }) => `(timeout 3 bash -c 'exec 3<>/dev/tcp/${at.replace(':', '/')}' 2>/dev/null && echo ${at} || true) &`).join('\n')}\nwait`;
-const sorted = (said: string): string[] => said.split('\n').filter(Boolean).toSorted();
+const portScanScript = (): string =>
+  `${servicePorts.map(({ address }) => `(timeout 3 bash -c 'exec 3<>/dev/tcp/${address.replace(':', '/')}' 2>/dev/null && echo ${address} || true) &`).join('\n')}\nwait`;
+const sortedLines = (output: string): string[] => output.split('\n').filter(Boolean).toSorted();
 
-async function asStranger(): Promise<string[]> {
-  const { text } = await ask(cloud, script(), { keystone: `${name}-keystone` });
-  return sorted(text);
+async function scanFromUnrelatedPod(): Promise<string[]> {
+  const { text } = await runOpenStackScript(controlPlaneNamespace, portScanScript(), {
+    keystone: `${controlPlaneName}-keystone`,
+  });
+  return sortedLines(text);
 }
 
-function mayReach(kind: string | undefined, door: Door): boolean {
-  const target = kinds.find(({ declaration }) => declaration.kind === door.kind);
-  if (target === undefined) throw new Error(`there is no kind ${door.kind}`);
-  const { anybody = [], users = [], others = {}, kinds: using } = reachedBy(target, kinds);
-  if (kind === door.kind || anybody.includes(door.port)) return true;
+function isAllowed(kind: string | undefined, servicePort: ServicePort): boolean {
+  const target = kinds.find(({ declaration }) => declaration.kind === servicePort.kind);
+  if (target === undefined) throw new Error(`there is no kind ${servicePort.kind}`);
+  const { publicPorts = [], dependents = [], otherKinds = {}, dependentKinds } = resolveIngressRules(target, kinds);
+  if (kind === servicePort.kind || publicPorts.includes(servicePort.port)) return true;
   return (
     kind !== undefined &&
-    ((using.includes(kind) && users.includes(door.port)) || others[kind]?.includes(door.port) === true)
+    ((dependentKinds.includes(kind) && dependents.includes(servicePort.port)) ||
+      otherKinds[kind]?.includes(servicePort.port) === true)
   );
 }
 
-const expected = (kind?: string): string[] =>
-  doors
-    .filter((door) => mayReach(kind, door))
-    .map(({ at }) => at)
+const expectedAddresses = (kind?: string): string[] =>
+  servicePorts
+    .filter((servicePort) => isAllowed(kind, servicePort))
+    .map(({ address }) => address)
     .toSorted();
 
 beforeAll(async () => {
   await ensureOperator();
-  await makeNamespace(cloud);
+  await createRestrictedNamespace(controlPlaneNamespace);
   await applyControlPlane(spec);
-  await condition(cloud, controlPlane, 'Ready', 420);
-  doors = (await list(cloud, 'services')).flatMap(({ metadata, ...rest }) => {
+  await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 420);
+  servicePorts = (await listObjects(controlPlaneNamespace, 'services')).flatMap(({ metadata, ...rest }) => {
     const { ports } = rest['spec'] as { ports: { name: string; port: number }[] };
     const kind = kinds.find(
       ({ declaration }) => declaration.kind.toLowerCase() === metadata.labels?.['app.kubernetes.io/name'],
     );
     // A Service for names alone has to have a port, too.
-    const open = ports.filter((port) => port.name !== 'none');
-    return open.map(({ port }) => ({ at: `${metadata.name}:${port}`, kind: kind?.declaration.kind ?? '', port }));
+    const realPorts = ports.filter((port) => port.name !== 'none');
+    return realPorts.map(({ port }) => ({
+      address: `${metadata.name}:${port}`,
+      kind: kind?.declaration.kind ?? '',
+      port,
+    }));
   });
   execFileSync('bash', ['cluster/policies.sh'], { stdio: 'inherit' });
 });
 
 it('anybody reaches everything until a cloud asks for walls', async () => {
-  expect(await asStranger()).toEqual(doors.map(({ at }) => at).toSorted());
+  expect(await scanFromUnrelatedPod()).toEqual(servicePorts.map(({ address }) => address).toSorted());
 });
 
 it('strangers reach the APIs alone, and each service what it uses', async () => {
   await applyControlPlane({ ...spec, networkPolicy: { nodeCIDRs } });
-  await until('the walls to stand', 120, async () => (await asStranger()).length === expected().length);
-  expect(await asStranger()).toEqual(expected());
+  await waitFor(
+    'the walls to stand',
+    120,
+    async () => (await scanFromUnrelatedPod()).length === expectedAddresses().length,
+  );
+  expect(await scanFromUnrelatedPod()).toEqual(expectedAddresses());
   const rows: string[] = [];
-  for (const [kind, workload] of Object.entries(from)) {
-    const said = sorted(await kubectl(['exec', '-n', cloud, workload, '--', 'bash', '-c', script()]));
-    expect(said, `from ${kind}`).toEqual(expected(kind));
-    rows.push(`${kind}: ${said.length} of ${doors.length} ports`);
+  for (const [kind, workload] of Object.entries(clientWorkloads)) {
+    const reachable = sortedLines(
+      await kubectl(['exec', '-n', controlPlaneNamespace, workload, '--', 'bash', '-c', portScanScript()]),
+    );
+    expect(reachable, `from ${kind}`).toEqual(expectedAddresses(kind));
+    rows.push(`${kind}: ${reachable.length} of ${servicePorts.length} ports`);
   }
   console.log(rows.join('\n'));
 });
@@ -96,17 +109,26 @@ it('the cloud works behind them, and has new Pods', async () => {
     'rollout',
     'restart',
     '-n',
-    cloud,
-    ...['keystone-api', 'nova-conductor', 'neutron-server'].map((one) => `deployment/${name}-${one}`),
+    controlPlaneNamespace,
+    ...['keystone-api', 'nova-conductor', 'neutron-server'].map(
+      (component) => `deployment/${controlPlaneName}-${component}`,
+    ),
   ]);
-  for (const one of ['keystone-api', 'nova-conductor', 'neutron-server'])
-    await kubectl(['rollout', 'status', '-n', cloud, `deployment/${name}-${one}`, '--timeout=600s']);
-  await condition(cloud, controlPlane, 'Ready', 180);
-  const { ok, text } = await ask(
-    cloud,
+  for (const component of ['keystone-api', 'nova-conductor', 'neutron-server'])
+    await kubectl([
+      'rollout',
+      'status',
+      '-n',
+      controlPlaneNamespace,
+      `deployment/${controlPlaneName}-${component}`,
+      '--timeout=600s',
+    ]);
+  await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 180);
+  const { ok, text } = await runOpenStackScript(
+    controlPlaneNamespace,
     'openstack server list && openstack network agent list && openstack compute service list',
     {
-      keystone: `${name}-keystone`,
+      keystone: `${controlPlaneName}-keystone`,
     },
   );
   expect(ok, text).toBe(true);

@@ -1,74 +1,79 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { installOperator, makeNamespace } from '../support/cloud.ts';
-import { apply, kubectl, within } from '../support/kubectl.ts';
-import { clientPod, run, settled } from '../support/members.ts';
+import { installOperator, createRestrictedNamespace } from '../support/cloud.ts';
+import { applyObject, kubectl, kubectlTimeoutFlag } from '../support/kubectl.ts';
+import { startClientPod, runPythonInClientPod, waitForReadyMembers } from '../support/members.ts';
 
 /** A cluster of brokers on one node, and what becomes of calls. */
 
 const namespace = 'brokers';
-const cluster = { clusterEnabled: true, replicas: 3, spread: 'Preferred' };
+const clusterSpec = { clusterEnabled: true, replicas: 3, spread: 'Preferred' };
 
 beforeAll(async () => {
   await installOperator();
-  await makeNamespace(namespace);
-  await write({});
-  const secret = (key: string) => ({ valueFrom: { secretKeyRef: { name: 'q-credentials', key } } });
-  await clientPod(namespace, [
-    { name: 'USER', ...secret('username') },
-    { name: 'PASSWORD', ...secret('password') },
+  await createRestrictedNamespace(namespace);
+  await applyRabbitMQ({});
+  const fromSecret = (key: string) => ({ valueFrom: { secretKeyRef: { name: 'q-credentials', key } } });
+  await startClientPod(namespace, [
+    { name: 'USER', ...fromSecret('username') },
+    { name: 'PASSWORD', ...fromSecret('password') },
     { name: 'TRANSPORT_URL', value: `rabbit://$(USER):$(PASSWORD)@q.${namespace}.svc:5672//` },
   ]);
-  await settled(namespace, 'rabbitmq/q', 1);
+  await waitForReadyMembers(namespace, 'rabbitmq/q', 1);
 });
-afterAll(() => kubectl(['delete', 'namespace', namespace, within(120)]));
+afterAll(() => kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(120)]));
 
 it('grows out of a single broker', async () => {
-  await calling(2);
-  await write(cluster);
-  await settled(namespace, 'rabbitmq/q', 3);
-  expect(await calling(3)).toMatchObject({ failed: 0 });
+  await runRpcCalls(2);
+  await applyRabbitMQ(clusterSpec);
+  await waitForReadyMembers(namespace, 'rabbitmq/q', 3);
+  expect(await runRpcCalls(3)).toMatchObject({ failed: 0 });
 });
 
 it('goes on when any one of them is killed', async () => {
   for (const broker of ['q-0', 'q-1']) {
-    await during(() =>
+    await injectFaultDuringCalls(() =>
       kubectl(['exec', '-n', namespace, broker, '--', 'pkill', '-9', 'beam.smp']).catch(() => undefined),
     );
   }
 });
 
 it('takes back a broker that has lost its volume', async () => {
-  await during(async () => {
+  await injectFaultDuringCalls(async () => {
     await kubectl(['delete', '-n', namespace, 'pvc/data-q-2', '--wait=false']);
     await kubectl(['delete', '-n', namespace, 'pod/q-2']);
   });
 });
 
 it('shrinks to one, which has all queues', async () => {
-  await write({ ...cluster, replicas: 1 });
-  await settled(namespace, 'rabbitmq/q', 1);
-  expect(await calling(3)).toMatchObject({ failed: 0 });
+  await applyRabbitMQ({ ...clusterSpec, replicas: 1 });
+  await waitForReadyMembers(namespace, 'rabbitmq/q', 1);
+  expect(await runRpcCalls(3)).toMatchObject({ failed: 0 });
 });
 
-interface Called {
+interface RpcStats {
   readonly answered: number;
   readonly failed: number;
   readonly longest: number;
 }
 
-async function during(disturb: () => Promise<unknown>): Promise<void> {
-  const [called] = await Promise.all([calling(20), pause(4000).then(disturb)]);
-  console.log(`  ${expect.getState().currentTestName}: ${JSON.stringify(called)}`);
-  expect(called.failed).toBe(0);
-  await settled(namespace, 'rabbitmq/q', 3);
+async function injectFaultDuringCalls(injectFault: () => Promise<unknown>): Promise<void> {
+  const [stats] = await Promise.all([runRpcCalls(20), pause(4000).then(injectFault)]);
+  console.log(`  ${expect.getState().currentTestName}: ${JSON.stringify(stats)}`);
+  expect(stats.failed).toBe(0);
+  await waitForReadyMembers(namespace, 'rabbitmq/q', 3);
 }
 
-function calling(seconds: number): Promise<Called> {
-  return run(namespace, readFileSync(new URL('calls.py', import.meta.url), 'utf8'), String(seconds));
+function runRpcCalls(seconds: number): Promise<RpcStats> {
+  return runPythonInClientPod(namespace, readFileSync(new URL('calls.py', import.meta.url), 'utf8'), String(seconds));
 }
 
-function write(spec: object): Promise<string> {
-  return apply({ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'RabbitMQ', metadata: { name: 'q', namespace }, spec });
+function applyRabbitMQ(spec: object): Promise<string> {
+  return applyObject({
+    apiVersion: 'openstack.k8s.io/v1alpha1',
+    kind: 'RabbitMQ',
+    metadata: { name: 'q', namespace },
+    spec,
+  });
 }

@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Annotation } from '../../../src/machines/engine/annotations.ts';
-import { clusterOf } from '../../support/clusters.ts';
-import { installOperator, makeNamespace, rootSql } from '../support/cloud.ts';
-import { apply, get, kubectl, list, until, within } from '../support/kubectl.ts';
+import { clusteredSpecByKind } from '../../support/clusters.ts';
+import { installOperator, createRestrictedNamespace, runSqlAsRoot } from '../support/cloud.ts';
+import { applyObject, getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
 
 /** Galera, RabbitMQ and OVN clusters on one node renew the certificates with which their members authenticate each other. */
 
@@ -18,7 +18,7 @@ const clusters = [
     name: 'm',
     set: 'm',
     connected: async (pod: string) =>
-      Number((await rootSql(namespace, pod, "SHOW STATUS LIKE 'wsrep_cluster_size'")).split('\t')[1]),
+      Number((await runSqlAsRoot(namespace, pod, "SHOW STATUS LIKE 'wsrep_cluster_size'")).split('\t')[1]),
   },
   {
     kind: 'RabbitMQ',
@@ -43,33 +43,35 @@ const clusters = [
 
 beforeAll(async () => {
   await installOperator();
-  await makeNamespace(namespace);
+  await createRestrictedNamespace(namespace);
 });
-afterAll(() => kubectl(['delete', 'namespace', namespace, within(120)]));
+afterAll(() => kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(120)]));
 
 describe.concurrent.each(clusters)('$kind', ({ kind, name, set, connected }) => {
   const members = [0, 1, 2].map((ordinal) => `${set}-${ordinal}`);
   const secret = `${name}-transport`;
 
-  async function read(from: string, key: string): Promise<string> {
-    return atob(((await get(namespace, 'secret', from))?.['data'] as Record<string, string> | undefined)?.[key] ?? '');
+  async function readSecretKey(secretName: string, key: string): Promise<string> {
+    return atob(
+      ((await getObject(namespace, 'secret', secretName))?.['data'] as Record<string, string> | undefined)?.[key] ?? '',
+    );
   }
 
   async function memberPods() {
-    return (await list(namespace, 'pods')).filter(({ metadata }) => members.includes(metadata.name));
+    return (await listObjects(namespace, 'pods')).filter(({ metadata }) => members.includes(metadata.name));
   }
 
   /** Waits until the resource is Ready with a leaf other than `before`, and trusts only the current CA. */
-  async function converged(step: string, before: string): Promise<void> {
+  async function waitForConvergence(step: string, before: string): Promise<void> {
     const start = Date.now();
     const isDone = async (): Promise<boolean> => {
       const [leaf, bundle, ca] = await Promise.all([
-        read(secret, 'tls.crt'),
-        read(secret, 'ca.crt'),
-        read(`${secret}-ca`, 'tls.crt'),
+        readSecretKey(secret, 'tls.crt'),
+        readSecretKey(secret, 'ca.crt'),
+        readSecretKey(`${secret}-ca`, 'tls.crt'),
       ]);
       if (leaf === '' || leaf === before || bundle !== ca) return false;
-      const workload = await get(namespace, 'statefulset', set);
+      const workload = await getObject(namespace, 'statefulset', set);
       const { updatedReplicas, readyReplicas, observedGeneration } = (workload?.['status'] ?? {}) as Record<
         string,
         number
@@ -86,18 +88,18 @@ describe.concurrent.each(clusters)('$kind', ({ kind, name, set, connected }) => 
         readyReplicas === 3
       );
     };
-    await until(`${kind}: ${step}`, 900, isDone, 5000);
-    await kubectl(['wait', '-n', namespace, `${kind}/${name}`, '--for=condition=Ready', within(300)]);
+    await waitFor(`${kind}: ${step}`, 900, isDone, 5000);
+    await kubectl(['wait', '-n', namespace, `${kind}/${name}`, '--for=condition=Ready', kubectlTimeoutFlag(300)]);
     for (const pod of members)
-      await until(`${pod} to be connected to all members`, 120, async () => (await connected(pod)) === 3, 2000);
+      await waitFor(`${pod} to be connected to all members`, 120, async () => (await connected(pod)) === 3, 2000);
     console.log(`  ${kind}: ${step} after ${Math.round((Date.now() - start) / 1000)} s`);
   }
 
-  async function change(step: string, action: () => Promise<unknown>): Promise<void> {
-    const leaf = await read(secret, 'tls.crt');
+  async function expectMembersReplaced(step: string, action: () => Promise<unknown>): Promise<void> {
+    const leaf = await readSecretKey(secret, 'tls.crt');
     const uids = (await memberPods()).map(({ metadata }) => metadata.uid);
     await action();
-    await converged(step, leaf);
+    await waitForConvergence(step, leaf);
     expect((await memberPods()).filter(({ metadata }) => uids.includes(metadata.uid))).toEqual([]);
   }
 
@@ -105,13 +107,13 @@ describe.concurrent.each(clusters)('$kind', ({ kind, name, set, connected }) => 
     kubectl(['annotate', '-n', namespace, kind, name, '--overwrite', `${Annotation.rotate}=${target}=${Date.now()}`]);
 
   it('starts, renews its certificate, rolls over its CA and recovers from the loss of both', async () => {
-    const spec = { ...clusterOf[kind]?.(3), spread: 'Preferred' };
-    await apply({ apiVersion: 'openstack.k8s.io/v1alpha1', kind, metadata: { name, namespace }, spec });
-    await converged('started', '');
-    await change('renewed the certificate', () => rotate('transport'));
-    await change('rolled over the CA', () => rotate('transport-ca'));
+    const spec = { ...clusteredSpecByKind[kind]?.(3), spread: 'Preferred' };
+    await applyObject({ apiVersion: 'openstack.k8s.io/v1alpha1', kind, metadata: { name, namespace }, spec });
+    await waitForConvergence('started', '');
+    await expectMembersReplaced('renewed the certificate', () => rotate('transport'));
+    await expectMembersReplaced('rolled over the CA', () => rotate('transport-ca'));
     // As after an expiry, the new members cannot connect to the old ones.
-    await change('recovered from the loss of both Secrets', () =>
+    await expectMembersReplaced('recovered from the loss of both Secrets', () =>
       kubectl(['delete', '-n', namespace, 'secret', `${secret}-ca`, secret]),
     );
   }, 2_400_000);

@@ -1,51 +1,52 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { condition, rootSql } from '../support/cloud.ts';
-import { useFixture } from '../support/fixture.ts';
-import { apply, kubectl, until } from '../support/kubectl.ts';
+import { waitForCondition, runSqlAsRoot } from '../support/cloud.ts';
+import { useDeploymentFixture } from '../support/fixture.ts';
+import { applyObject, kubectl, waitFor } from '../support/kubectl.ts';
 import {
-  areEqual,
-  begin,
-  during,
-  findWriter,
-  grow,
-  killServers,
-  members,
-  namespace,
-  waitForStatus,
-  whileWriting,
+  expectEqualChecksums,
+  deploySingleMariaDB,
+  injectFaultUnderWriteLoad,
+  findGaleraWriter,
+  scaleToGaleraCluster,
+  killMariaDBProcesses,
+  galeraMemberPods,
+  galeraNamespace,
+  waitForGaleraAgentStatus,
+  runWithWriteLoad,
 } from '../support/galera.ts';
-import { settled } from '../support/members.ts';
+import { waitForReadyMembers } from '../support/members.ts';
 
-useFixture([namespace], async () => {
-  await begin();
-  await whileWriting();
-  await grow();
+useDeploymentFixture([galeraNamespace], async () => {
+  await deploySingleMariaDB();
+  await runWithWriteLoad();
+  await scaleToGaleraCluster();
 });
 
 it('says who is cut off, that there is no majority, and for whom it waits; and comes back by itself', async () => {
-  const address = await kubectl(['get', 'pod', '-n', namespace, 'm-0', '-o', 'jsonpath={.status.podIP}']);
-  const wall = (change: '-I' | '-D'): void => {
-    for (const end of ['-s', '-d']) execFileSync('iptables', [change, 'FORWARD', end, address, '-j', 'DROP']);
+  const address = await kubectl(['get', 'pod', '-n', galeraNamespace, 'm-0', '-o', 'jsonpath={.status.podIP}']);
+  const changeFirewallRule = (operation: '-I' | '-D'): void => {
+    for (const direction of ['-s', '-d'])
+      execFileSync('iptables', [operation, 'FORWARD', direction, address, '-j', 'DROP']);
   };
-  wall('-I');
+  changeFirewallRule('-I');
   try {
-    await waitForStatus('m-0', 'NO_QUORUM');
-    await killServers('m-1', 'm-2');
-    await waitForStatus('m-0', 'MEMBER_MISSING');
+    await waitForGaleraAgentStatus('m-0', 'NO_QUORUM');
+    await killMariaDBProcesses('m-1', 'm-2');
+    await waitForGaleraAgentStatus('m-0', 'MEMBER_MISSING');
   } finally {
-    wall('-D');
+    changeFirewallRule('-D');
   }
-  await settled(namespace, 'mariadb/m', 3);
-  await areEqual();
+  await waitForReadyMembers(galeraNamespace, 'mariadb/m', 3);
+  await expectEqualChecksums();
 });
 
 it('says who gets a copy', async () => {
-  await kubectl(['delete', '-n', namespace, 'pvc/data-m-1', '--wait=false']);
-  await kubectl(['delete', '-n', namespace, 'pod/m-1']);
+  await kubectl(['delete', '-n', galeraNamespace, 'pvc/data-m-1', '--wait=false']);
+  await kubectl(['delete', '-n', galeraNamespace, 'pod/m-1']);
   // That of a few rows is over before anybody asks.
-  const signal = (name: string) => kubectl(['exec', '-n', namespace, 'm-1', '--', 'pkill', name, '-x', 'socat']);
-  await until(
+  const signal = (name: string) => kubectl(['exec', '-n', galeraNamespace, 'm-1', '--', 'pkill', name, '-x', 'socat']);
+  await waitFor(
     'the copy to begin',
     60,
     () =>
@@ -55,29 +56,40 @@ it('says who gets a copy', async () => {
       ),
     50,
   );
-  await waitForStatus('m-1', 'RECEIVING_SST');
+  await waitForGaleraAgentStatus('m-1', 'RECEIVING_SST');
   await signal('-CONT');
-  await settled(namespace, 'mariadb/m', 3);
+  await waitForReadyMembers(galeraNamespace, 'mariadb/m', 3);
 });
 
 it('has every row that was answered after all servers were killed at once, ten times', async () => {
-  for (let time = 1; time <= 10; time++) await during(() => killServers(...members));
+  for (let attempt = 1; attempt <= 10; attempt++)
+    await injectFaultUnderWriteLoad(() => killMariaDBProcesses(...galeraMemberPods));
 });
 
 it('rebuilds a member that has lost its volume without a failed write', async () => {
-  const { failed } = await during(async () => {
-    await kubectl(['delete', '-n', namespace, 'pvc/data-m-2', '--wait=false']);
-    await kubectl(['delete', '-n', namespace, 'pod/m-2']);
+  const { failed } = await injectFaultUnderWriteLoad(async () => {
+    await kubectl(['delete', '-n', galeraNamespace, 'pvc/data-m-2', '--wait=false']);
+    await kubectl(['delete', '-n', galeraNamespace, 'pod/m-2']);
   });
   expect(failed).toBe(0);
 });
 
 it('completes the initial schema when the writer is killed during db-sync', async () => {
   const apiVersion = 'openstack.k8s.io/v1alpha1';
-  await apply({ apiVersion, kind: 'Memcached', metadata: { name: 'memcached', namespace } });
-  await apply({ apiVersion, kind: 'Keystone', metadata: { name: 'k', namespace }, spec: { mariadbRef: 'm' } });
+  await applyObject({ apiVersion, kind: 'Memcached', metadata: { name: 'memcached', namespace: galeraNamespace } });
+  await applyObject({
+    apiVersion,
+    kind: 'Keystone',
+    metadata: { name: 'k', namespace: galeraNamespace },
+    spec: { mariadbRef: 'm' },
+  });
   const tables = "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'k__keystone'";
-  await until('half of the tables', 120, async () => Number(await rootSql(namespace, 'm-1', tables)) > 20, 50);
-  await killServers(await findWriter());
-  await condition(namespace, 'keystone/k', 'Ready', 180);
+  await waitFor(
+    'half of the tables',
+    120,
+    async () => Number(await runSqlAsRoot(galeraNamespace, 'm-1', tables)) > 20,
+    50,
+  );
+  await killMariaDBProcesses(await findGaleraWriter());
+  await waitForCondition(galeraNamespace, 'keystone/k', 'Ready', 180);
 });

@@ -1,48 +1,75 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { installOperator } from '../support/cloud.ts';
-import { list } from '../support/kubectl.ts';
-import { changed, kept, readyAgain, sql, standing } from '../support/life.ts';
-import { outages, replies } from '../support/requests.ts';
-import { applyControlPlane, cloud } from '../support/whole-cloud.ts';
-import { begin, inWords, makeRoom, recovered, seconds, spec, takeDown, tell } from './cloud.ts';
+import { listObjects } from '../support/kubectl.ts';
+import {
+  findChangedJobs,
+  persistentDataQuery,
+  waitForStableReady,
+  runControlPlaneSql,
+  readPersistentState,
+} from '../support/life.ts';
+import { findApiOutages, readApiCheckResults } from '../support/requests.ts';
+import { applyControlPlane, controlPlaneNamespace } from '../support/whole-cloud.ts';
+import {
+  applyAndStartTraffic,
+  formatOutages,
+  prepareWorkerNodes,
+  waitForAllChecksToPass,
+  formatElapsedSeconds,
+  haTestBaseSpec,
+  tearDownHaControlPlane,
+  addReportRow,
+} from './cloud.ts';
 
 /** A cloud without high availability scales up, down and up again while it serves requests. */
 
 beforeAll(async () => {
-  await makeRoom();
+  await prepareWorkerNodes();
   await installOperator();
-  await begin(10, spec);
+  await applyAndStartTraffic(10, haTestBaseSpec);
 });
-afterAll(takeDown);
+afterAll(tearDownHaControlPlane);
 
-const highly = { ...spec, availability: 'HA' };
+const haSpec = { ...haTestBaseSpec, availability: 'HA' };
 
-it('becomes highly available by one line', () => change('availability: HA', 3, () => applyControlPlane(highly)));
+it('becomes highly available by one line', () =>
+  expectSafeScaling('availability: HA', 3, () => applyControlPlane(haSpec)));
 
 it('shrinks to one member of each cluster', () =>
-  change('3 → 1', 1, () =>
+  expectSafeScaling('3 → 1', 1, () =>
     applyControlPlane({
-      ...highly,
+      ...haSpec,
       mariadb: { replicas: 1 },
-      rabbitmq: { ...spec.rabbitmq, replicas: 1 },
+      rabbitmq: { ...haTestBaseSpec.rabbitmq, replicas: 1 },
       ovnNetwork: { enableRaftClustering: true, northboundDBReplicas: 1, southboundDBReplicas: 1 },
     }),
   ));
 
-it('grows again, over the volumes of before', () => change('1 → 3', 3, () => applyControlPlane(highly)));
+it('grows again, over the volumes of before', () => expectSafeScaling('1 → 3', 3, () => applyControlPlane(haSpec)));
 
 /** No Job runs anew, nothing that was answered is lost, and each of so many members has the same. */
-async function change(what: string, members: number, make: () => Promise<unknown>): Promise<void> {
-  const before = await standing();
+async function expectSafeScaling(
+  description: string,
+  members: number,
+  applyChange: () => Promise<unknown>,
+): Promise<void> {
+  const before = await readPersistentState();
   const start = Date.now();
-  await make();
-  const ready = await readyAgain(600);
-  await recovered(ready);
-  const failed = inWords(outages(await replies(cloud, start)), start);
-  tell(`${what}: Ready again after ${seconds(start, ready)} s; ${failed || 'no request failed'}`);
-  const pods = (await list(cloud, 'pods')).filter(({ metadata }) => /-(mariadb|rabbitmq|db)-\d$/.test(metadata.name));
+  await applyChange();
+  const readyAt = await waitForStableReady(600);
+  await waitForAllChecksToPass(readyAt);
+  const outageSummary = formatOutages(findApiOutages(await readApiCheckResults(controlPlaneNamespace, start)), start);
+  addReportRow(
+    `${description}: Ready again after ${formatElapsedSeconds(start, readyAt)} s; ${outageSummary || 'no request failed'}`,
+  );
+  const pods = (await listObjects(controlPlaneNamespace, 'pods')).filter(({ metadata }) =>
+    /-(mariadb|rabbitmq|db)-\d$/.test(metadata.name),
+  );
   expect(pods).toHaveLength(4 * members);
-  expect(failed).not.toContain('are gone');
-  expect(changed(before.jobs, (await standing()).jobs).filter((job) => job in before.jobs)).toEqual([]);
-  for (let member = 0; member < members; member++) expect(await sql(kept, member)).toBe(before.data);
+  expect(outageSummary).not.toContain('are gone');
+  expect(findChangedJobs(before.jobs, (await readPersistentState()).jobs).filter((job) => job in before.jobs)).toEqual(
+    [],
+  );
+  for (let member = 0; member < members; member++)
+    expect(await runControlPlaneSql(persistentDataQuery, member)).toBe(before.data);
 }

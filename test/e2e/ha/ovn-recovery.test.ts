@@ -1,19 +1,25 @@
 /** Clients of an OVN Raft cluster that is replaced by one with a lower log index. */
 import { expect, it } from 'vitest';
-import { allowPrivileged, condition, containerOf, installOperator, makeNamespace } from '../support/cloud.ts';
-import { useFixture } from '../support/fixture.ts';
-import { apply, kubectl, list, until, within } from '../support/kubectl.ts';
-import { ask } from '../support/openstack.ts';
+import {
+  allowPrivilegedPods,
+  waitForCondition,
+  getRunningContainerId,
+  installOperator,
+  createRestrictedNamespace,
+} from '../support/cloud.ts';
+import { useDeploymentFixture } from '../support/fixture.ts';
+import { applyObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
+import { runOpenStackScript } from '../support/openstack.ts';
 
 type Database = 'nb' | 'sb';
 
 const namespace = 'ovn-recovery';
 const replicas = { nb: 1, sb: 3 };
 
-useFixture([namespace], async () => {
+useDeploymentFixture([namespace], async () => {
   await installOperator();
-  await makeNamespace(namespace);
-  await allowPrivileged(namespace);
+  await createRestrictedNamespace(namespace);
+  await allowPrivilegedPods(namespace);
   await kubectl(['label', 'node', '--all', `openstack.k8s.io/network=${namespace}.ovn`]);
   await create('OVNNetwork', 'ovn', {
     enableRaftClustering: true,
@@ -21,7 +27,7 @@ useFixture([namespace], async () => {
     southboundDBReplicas: replicas.sb,
     spread: 'Preferred',
   });
-  await condition(namespace, 'ovnnetwork/ovn', 'Ready');
+  await waitForCondition(namespace, 'ovnnetwork/ovn', 'Ready');
 });
 
 it('reconnects northd and ovn-controller to a rebuilt southbound database without a restart', async () => {
@@ -30,9 +36,9 @@ it('reconnects northd and ovn-controller to a rebuilt southbound database withou
   await raiseLogIndex('sb');
   await deleteVolumes('sb');
 
-  await untilListed('sb', ['list', 'Datapath_Binding'], 'name=before');
-  await untilListed('sb', ['list', 'Chassis'], 'node1');
-  await condition(namespace, 'ovnnetwork/ovn', 'Ready');
+  await waitUntilListed('sb', ['list', 'Datapath_Binding'], 'name=before');
+  await waitUntilListed('sb', ['list', 'Chassis'], 'node1');
+  await waitForCondition(namespace, 'ovnnetwork/ovn', 'Ready');
   expect(await runningContainers('northd', 'controller', 'ovs')).toEqual(containers);
 });
 
@@ -44,16 +50,16 @@ it('reconnects northd to a northbound database file that was restored on the sam
   await shell('nb', `mv ${file}.saved ${file}`);
   await kubectl(['delete', 'pod', '-n', namespace, 'ovn-nb-db-0']);
 
-  await untilListed('nb', ['ls-list'], 'saved');
+  await waitUntilListed('nb', ['ls-list'], 'saved');
   await ctl('nb', 'ls-add', 'restored');
-  await untilListed('sb', ['list', 'Datapath_Binding'], 'name=restored');
-  await condition(namespace, 'ovnnetwork/ovn', 'Ready');
+  await waitUntilListed('sb', ['list', 'Datapath_Binding'], 'name=restored');
+  await waitForCondition(namespace, 'ovnnetwork/ovn', 'Ready');
 });
 
 it('reconnects the Neutron server, maintenance worker and metadata agent after both databases are rebuilt', async () => {
   for (const kind of ['MariaDB', 'Memcached', 'RabbitMQ', 'Keystone', 'Neutron'])
     await create(kind, kind.toLowerCase());
-  await condition(namespace, 'neutron/neutron', 'Ready', 420);
+  await waitForCondition(namespace, 'neutron/neutron', 'Ready', 420);
   expect(await openstack('network create first')).toMatchObject({ ok: true });
   await raiseLogIndex('nb');
   await raiseLogIndex('sb');
@@ -61,35 +67,35 @@ it('reconnects the Neutron server, maintenance worker and metadata agent after b
   expect(await restartedClients(clients)).toEqual([]);
   await Promise.all([deleteVolumes('nb'), deleteVolumes('sb')]);
 
-  await untilListed('nb', ['list', 'Logical_Switch'], 'network_name"=first');
-  await untilListed('sb', ['list', 'Chassis_Private'], 'neutron:ovn-metadata-id');
-  await until('each client to restart', 120, async () => (await restartedClients(clients)).length === 3, 2000);
-  await kubectl(['rollout', 'status', '-n', namespace, 'deployment/neutron-server', within(120)]);
-  await condition(namespace, 'neutron/neutron', 'Ready');
-  await until('the Neutron API', 60, async () => (await openstack('network show first')).ok, 2000);
+  await waitUntilListed('nb', ['list', 'Logical_Switch'], 'network_name"=first');
+  await waitUntilListed('sb', ['list', 'Chassis_Private'], 'neutron:ovn-metadata-id');
+  await waitFor('each client to restart', 120, async () => (await restartedClients(clients)).length === 3, 2000);
+  await kubectl(['rollout', 'status', '-n', namespace, 'deployment/neutron-server', kubectlTimeoutFlag(120)]);
+  await waitForCondition(namespace, 'neutron/neutron', 'Ready');
+  await waitFor('the Neutron API', 60, async () => (await openstack('network show first')).ok, 2000);
   expect(await openstack('network create second')).toMatchObject({ ok: true });
-  await untilListed('sb', ['list', 'Datapath_Binding'], 'name2=second');
+  await waitUntilListed('sb', ['list', 'Datapath_Binding'], 'name2=second');
 }, 1_800_000);
 
 function create(kind: string, name: string, spec: object = {}): Promise<string> {
-  return apply({ apiVersion: 'openstack.k8s.io/v1alpha1', kind, metadata: { name, namespace }, spec });
+  return applyObject({ apiVersion: 'openstack.k8s.io/v1alpha1', kind, metadata: { name, namespace }, spec });
 }
 
 function openstack(command: string) {
-  return ask(namespace, `openstack ${command}`, { keystone: 'keystone' });
+  return runOpenStackScript(namespace, `openstack ${command}`, { keystone: 'keystone' });
 }
 
 function shell(database: Database, script: string): Promise<string> {
   return kubectl(['exec', '-n', namespace, `ovn-${database}-db-0`, '--', 'bash', '-ec', script]);
 }
 
-function ctlCommand(database: Database, words: readonly string[]): string {
+function ctlCommand(database: Database, args: readonly string[]): string {
   const options = `--db=unix:/run/ovn/ovn${database}_db.sock --no-leader-only --timeout=20`;
-  return `ovn-${database}ctl ${options} ${words.join(' ')}`;
+  return `ovn-${database}ctl ${options} ${args.join(' ')}`;
 }
 
-function ctl(database: Database, ...words: readonly string[]): Promise<string> {
-  return shell(database, ctlCommand(database, words));
+function ctl(database: Database, ...args: readonly string[]): Promise<string> {
+  return shell(database, ctlCommand(database, args));
 }
 
 /** Commits more transactions than a new cluster does during a test. Otherwise, it could catch up with the clients. */
@@ -106,20 +112,20 @@ async function deleteVolumes(database: Database): Promise<void> {
   await kubectl(['delete', 'pod', '-n', namespace, ...pods]);
 }
 
-async function untilListed(database: Database, command: readonly string[], text: string): Promise<void> {
+async function waitUntilListed(database: Database, command: readonly string[], text: string): Promise<void> {
   const isListed = async (): Promise<boolean> => (await ctl(database, ...command).catch(() => '')).includes(text);
-  await until(`${text} in the ${database} database`, 90, isListed, 2000);
+  await waitFor(`${text} in the ${database} database`, 90, isListed, 2000);
 }
 
 async function runningContainers(...components: readonly string[]): Promise<(string | undefined)[]> {
-  const pods = await list(namespace, 'pods', '-l', `app.kubernetes.io/component in (${components.join(',')})`);
+  const pods = await listObjects(namespace, 'pods', '-l', `app.kubernetes.io/component in (${components.join(',')})`);
   expect(pods).toHaveLength(components.length);
-  return Promise.all(pods.map(({ metadata }) => containerOf(namespace, metadata.name)));
+  return Promise.all(pods.map(({ metadata }) => getRunningContainerId(namespace, metadata.name)));
 }
 
 /** Returns the workloads that have a Pod with a restarted container. */
 async function restartedClients(workloads: readonly string[]): Promise<string[]> {
-  const restarted = (await list(namespace, 'pods')).filter((pod) => {
+  const restarted = (await listObjects(namespace, 'pods')).filter((pod) => {
     const { containerStatuses = [] } = pod['status'] as { containerStatuses?: { restartCount: number }[] };
     return containerStatuses.some(({ restartCount }) => restartCount > 0);
   });

@@ -1,9 +1,14 @@
 import { expect } from 'vitest';
 
 /** Asks the API that runs; rejects where the answer has another status than 2xx. */
-export type Ask = (method: string, path: string, body?: unknown, headers?: Record<string, string>) => Promise<Answer>;
+export type SendApiRequest = (
+  method: string,
+  path: string,
+  body?: unknown,
+  headers?: Record<string, string>,
+) => Promise<ApiResponse>;
 
-export interface Answer {
+export interface ApiResponse {
   readonly headers: Headers;
   // JSON of many shapes, of which each test reads what it has just asked for.
   // oxlint-disable-next-line typescript/no-explicit-any
@@ -11,7 +16,7 @@ export interface Answer {
 }
 
 /** A service by itself, without Keystone: what it is asked is between it and its database. */
-export interface Service {
+export interface SchemaTestService {
   /** Of databases, the first of which its schema program works on. */
   readonly databases: readonly string[];
   readonly module: string;
@@ -20,83 +25,89 @@ export interface Service {
   /** Makes the schema, or brings it to this release. */
   readonly sync: readonly (readonly string[])[];
   /** Once, after the first schema. */
-  readonly begin?: readonly (readonly string[])[];
+  readonly bootstrap?: readonly (readonly string[])[];
   /** It refuses to start once one of it was of a later release: that one makes the schema alone. */
-  readonly counts?: true;
+  readonly checksServiceVersions?: true;
   /** Makes one of everything, by this name. */
-  readonly write: (ask: Ask, name: string, run: (script: string) => Promise<string>) => Promise<void>;
+  readonly write: (request: SendApiRequest, name: string, run: (script: string) => Promise<string>) => Promise<void>;
   /** Names of what is there and whole. */
-  readonly read: (ask: Ask) => Promise<readonly string[]>;
+  readonly read: (request: SendApiRequest) => Promise<readonly string[]>;
 }
 
 const bin = '/var/lib/kolla/venv/bin';
-const named = (all: readonly { readonly name: string }[]): string[] => all.map(({ name }) => name);
+const namesOf = (all: readonly { readonly name: string }[]): string[] => all.map(({ name }) => name);
 /** Names that each of these lists has. */
-const inEach = (...lists: readonly (readonly string[])[]): string[] =>
+const intersect = (...lists: readonly (readonly string[])[]): string[] =>
   (lists[0] ?? []).filter((name) => lists.every((list) => list.includes(name)));
 
-const key = Buffer.alloc(32, 7).toString('base64url') + '=';
+const fernetKey = Buffer.alloc(32, 7).toString('base64url') + '=';
 const keystoneConf = '/etc/keystone/keystone.conf';
-const admin = 'of-this-test-alone';
+const adminPassword = 'of-this-test-alone';
 
-async function token(ask: Ask, user: string, password: string, project?: string): Promise<string> {
+async function issueToken(request: SendApiRequest, user: string, password: string, project?: string): Promise<string> {
   const domain = { id: 'default' };
   const scope = project === undefined ? {} : { scope: { project: { name: project, domain } } };
-  const { headers } = await ask('POST', '/v3/auth/tokens', {
+  const { headers } = await request('POST', '/v3/auth/tokens', {
     auth: { identity: { methods: ['password'], password: { user: { name: user, domain, password } } }, ...scope },
   });
   return headers.get('x-subject-token') ?? '';
 }
 
-const keystone: Service = {
+const keystone: SchemaTestService = {
   databases: ['keystone'],
   module: 'keystone.wsgi.api:application',
   files: (url) => ({
     [keystoneConf]: `[database]\nconnection = ${url('keystone')}\n[token]\nprovider = fernet\n`,
-    '/etc/keystone/fernet-keys/0': key,
-    '/etc/keystone/fernet-keys/1': key,
-    '/etc/keystone/credential-keys/0': key,
+    '/etc/keystone/fernet-keys/0': fernetKey,
+    '/etc/keystone/fernet-keys/1': fernetKey,
+    '/etc/keystone/credential-keys/0': fernetKey,
   }),
   sync: [[`${bin}/keystone-manage`, '--config-file', keystoneConf, 'db_sync']],
-  begin: [
+  bootstrap: [
     [
       `${bin}/keystone-manage`,
       '--config-file',
       keystoneConf,
       'bootstrap',
       '--bootstrap-password',
-      admin,
+      adminPassword,
       '--bootstrap-region-id',
       'RegionOne',
     ],
   ],
-  write: async (ask, name) => {
-    const headers = { 'X-Auth-Token': await token(ask, 'admin', admin, 'admin') };
-    const project = (await ask('POST', '/v3/projects', { project: { name } }, headers)).body.project.id;
-    const user = (await ask('POST', '/v3/users', { user: { name, password: name } }, headers)).body.user.id;
-    const roles = (await ask('GET', '/v3/roles?name=member', undefined, headers)).body.roles;
-    await ask('PUT', `/v3/projects/${project}/users/${user}/roles/${roles[0].id}`, undefined, headers);
+  write: async (request, name) => {
+    const headers = { 'X-Auth-Token': await issueToken(request, 'admin', adminPassword, 'admin') };
+    const project = (await request('POST', '/v3/projects', { project: { name } }, headers)).body.project.id;
+    const user = (await request('POST', '/v3/users', { user: { name, password: name } }, headers)).body.user.id;
+    const roles = (await request('GET', '/v3/roles?name=member', undefined, headers)).body.roles;
+    await request('PUT', `/v3/projects/${project}/users/${user}/roles/${roles[0].id}`, undefined, headers);
     const credential = { type: 'ec2', blob: JSON.stringify({ access: name, secret: name }), project_id: project };
-    await ask('POST', '/v3/credentials', { credential: { ...credential, user_id: user } }, headers);
-    const own = { 'X-Auth-Token': await token(ask, name, name, name) };
-    await ask('POST', `/v3/users/${user}/application_credentials`, { application_credential: { name } }, own);
-    await ask('POST', '/v3/services', { service: { name, type: name } }, headers);
+    await request('POST', '/v3/credentials', { credential: { ...credential, user_id: user } }, headers);
+    const userHeaders = { 'X-Auth-Token': await issueToken(request, name, name, name) };
+    await request(
+      'POST',
+      `/v3/users/${user}/application_credentials`,
+      { application_credential: { name } },
+      userHeaders,
+    );
+    await request('POST', '/v3/services', { service: { name, type: name } }, headers);
   },
-  read: async (ask) => {
-    const headers = { 'X-Auth-Token': await token(ask, 'admin', admin, 'admin') };
-    const list = async (what: string) => (await ask('GET', `/v3/${what}`, undefined, headers)).body[what];
-    const users = named(await list('users')).filter((name) => name !== 'admin');
-    for (const name of users) expect(await token(ask, name, name, name)).not.toBe('');
-    const credentials = (await list('credentials')).map((each: { blob: string }) => JSON.parse(each.blob).access);
-    return inEach(users, named(await list('projects')), named(await list('services')), credentials);
+  read: async (request) => {
+    const headers = { 'X-Auth-Token': await issueToken(request, 'admin', adminPassword, 'admin') };
+    const list = async (resource: string) =>
+      (await request('GET', `/v3/${resource}`, undefined, headers)).body[resource];
+    const users = namesOf(await list('users')).filter((name) => name !== 'admin');
+    for (const name of users) expect(await issueToken(request, name, name, name)).not.toBe('');
+    const credentials = (await list('credentials')).map((item: { blob: string }) => JSON.parse(item.blob).access);
+    return intersect(users, namesOf(await list('projects')), namesOf(await list('services')), credentials);
   },
 };
 
-const everybody = Object.fromEntries(
-  ['add', 'get', 'upload', 'download', 'delete', 'modify'].map((what) => [`${what}_image`, '@']),
+const allowAllRules = Object.fromEntries(
+  ['add', 'get', 'upload', 'download', 'delete', 'modify'].map((resource) => [`${resource}_image`, '@']),
 );
 
-const glance: Service = {
+const glance: SchemaTestService = {
   databases: ['glance'],
   module: 'glance.wsgi.api:application',
   files: (url) => ({
@@ -104,41 +115,41 @@ const glance: Service = {
       `[DEFAULT]\nenabled_backends = file:file\n[glance_store]\ndefault_backend = file\n[file]\nfilesystem_store_datadir = /var/lib/glance/images\n` +
       `[os_glance_tasks_store]\nfilesystem_store_datadir = /var/lib/glance/tasks\n[os_glance_staging_store]\nfilesystem_store_datadir = /var/lib/glance/staging\n` +
       `[oslo_policy]\npolicy_file = /etc/glance/open.json\n[wsgi]\npython_interpreter = ${bin}/python3\n[database]\nconnection = ${url('glance')}\n`,
-    '/etc/glance/open.json': JSON.stringify({ ...everybody, get_images: '@', publicize_image: '@' }),
+    '/etc/glance/open.json': JSON.stringify({ ...allowAllRules, get_images: '@', publicize_image: '@' }),
     '/var/lib/glance/images/.made': '',
     '/var/lib/glance/tasks/.made': '',
     '/var/lib/glance/staging/.made': '',
   }),
   sync: [[`${bin}/glance-manage`, '--config-file', '/etc/glance/glance-api.conf', 'db_sync']],
-  write: async (ask, name) => {
+  write: async (request, name) => {
     const image = { name, disk_format: 'raw', container_format: 'bare', visibility: 'public', tags: [name], of: name };
-    const { id } = (await ask('POST', '/v2/images', image)).body;
-    await ask('PUT', `/v2/images/${id}/file`, Buffer.from(name), { 'Content-Type': 'application/octet-stream' });
+    const { id } = (await request('POST', '/v2/images', image)).body;
+    await request('PUT', `/v2/images/${id}/file`, Buffer.from(name), { 'Content-Type': 'application/octet-stream' });
   },
-  read: async (ask) => {
-    const { images } = (await ask('GET', '/v2/images')).body;
+  read: async (request) => {
+    const { images } = (await request('GET', '/v2/images')).body;
     return images
-      .filter((each: Record<string, unknown>) => each['status'] === 'active' && each['of'] === each['name'])
-      .map((each: { tags: string[] }) => each.tags[0]);
+      .filter((item: Record<string, unknown>) => item['status'] === 'active' && item['of'] === item['name'])
+      .map((item: { tags: string[] }) => item.tags[0]);
   },
 };
 
-const placement: Service = {
+const placement: SchemaTestService = {
   databases: ['placement'],
   module: 'placement.wsgi.api:application',
   files: (url) => ({
     '/etc/placement/placement.conf': `[api]\nauth_strategy = noauth2\n[placement_database]\nconnection = ${url('placement')}\n`,
   }),
   sync: [[`${bin}/placement-manage`, '--config-file', '/etc/placement/placement.conf', 'db', 'sync']],
-  write: async (ask, name) => {
+  write: async (request, name) => {
     const headers = { 'OpenStack-API-Version': 'placement 1.39', 'X-Auth-Token': 'admin' };
-    const { uuid } = (await ask('POST', '/resource_providers', { name }, headers)).body;
+    const { uuid } = (await request('POST', '/resource_providers', { name }, headers)).body;
     const inventories = { VCPU: { total: 8 }, MEMORY_MB: { total: 1024 } };
-    const given = { resource_provider_generation: 0, inventories };
-    await ask('PUT', `/resource_providers/${uuid}/inventories`, given, headers);
+    const inventoryUpdate = { resource_provider_generation: 0, inventories };
+    await request('PUT', `/resource_providers/${uuid}/inventories`, inventoryUpdate, headers);
     const trait = `CUSTOM_${name.toUpperCase()}`;
-    await ask('PUT', `/traits/${trait}`, undefined, headers);
-    await ask(
+    await request('PUT', `/traits/${trait}`, undefined, headers);
+    await request(
       'PUT',
       `/resource_providers/${uuid}/traits`,
       { traits: [trait], resource_provider_generation: 1 },
@@ -151,24 +162,24 @@ const placement: Service = {
       consumer_type: 'TEST',
       consumer_generation: null,
     };
-    await ask('PUT', `/allocations/${crypto.randomUUID()}`, { allocations, ...consumer }, headers);
+    await request('PUT', `/allocations/${crypto.randomUUID()}`, { allocations, ...consumer }, headers);
   },
-  read: async (ask) => {
+  read: async (request) => {
     const headers = { 'OpenStack-API-Version': 'placement 1.39', 'X-Auth-Token': 'admin' };
-    const { resource_providers: all } = (await ask('GET', '/resource_providers', undefined, headers)).body;
-    const whole: string[] = [];
+    const { resource_providers: all } = (await request('GET', '/resource_providers', undefined, headers)).body;
+    const intact: string[] = [];
     for (const { uuid, name } of all) {
-      const { usages } = (await ask('GET', `/resource_providers/${uuid}/usages`, undefined, headers)).body;
-      const { traits } = (await ask('GET', `/resource_providers/${uuid}/traits`, undefined, headers)).body;
-      if (usages.VCPU === 2 && traits[0] === `CUSTOM_${name.toUpperCase()}`) whole.push(name);
+      const { usages } = (await request('GET', `/resource_providers/${uuid}/usages`, undefined, headers)).body;
+      const { traits } = (await request('GET', `/resource_providers/${uuid}/traits`, undefined, headers)).body;
+      if (usages.VCPU === 2 && traits[0] === `CUSTOM_${name.toUpperCase()}`) intact.push(name);
     }
-    return whole;
+    return intact;
   },
 };
 
 const neutronConf = ['--config-file', '/etc/neutron/neutron.conf'];
 
-const neutron: Service = {
+const neutron: SchemaTestService = {
   databases: ['neutron'],
   module: 'neutron.wsgi.api:application',
   files: (url) => ({
@@ -180,33 +191,41 @@ const neutron: Service = {
       `[ml2_type_geneve]\nvni_ranges = 1:1000\nmax_header_size = 38\n`,
   }),
   sync: [[`${bin}/neutron-db-manage`, ...neutronConf, 'upgrade', 'heads']],
-  write: async (ask, name) => {
-    const make = async (what: string, fields: object): Promise<string> => {
-      const [plural, one] = [`${what}s`, what.replaceAll('-', '_')];
-      const { body } = await ask('POST', `/v2.0/${plural}`, { [one]: { project_id: 'p', ...fields } });
-      return body[one].id;
+  write: async (request, name) => {
+    const create = async (resource: string, fields: object): Promise<string> => {
+      const [plural, singular] = [`${resource}s`, resource.replaceAll('-', '_')];
+      const { body } = await request('POST', `/v2.0/${plural}`, { [singular]: { project_id: 'p', ...fields } });
+      return body[singular].id;
     };
-    const network = await make('network', { name });
-    await ask('PUT', `/v2.0/networks/${network}/tags/${name}`);
-    const subnet = await make('subnet', { name, network_id: network, ip_version: 4, cidr: '10.1.0.0/24' });
-    const group = await make('security-group', { name });
-    await make('security-group-rule', { security_group_id: group, direction: 'ingress', protocol: 'tcp' });
-    await make('port', { name, network_id: network, security_groups: [group] });
-    const router = await make('router', { name });
-    await ask('PUT', `/v2.0/routers/${router}/add_router_interface`, { subnet_id: subnet });
+    const network = await create('network', { name });
+    await request('PUT', `/v2.0/networks/${network}/tags/${name}`);
+    const subnet = await create('subnet', { name, network_id: network, ip_version: 4, cidr: '10.1.0.0/24' });
+    const group = await create('security-group', { name });
+    await create('security-group-rule', { security_group_id: group, direction: 'ingress', protocol: 'tcp' });
+    await create('port', { name, network_id: network, security_groups: [group] });
+    const router = await create('router', { name });
+    await request('PUT', `/v2.0/routers/${router}/add_router_interface`, { subnet_id: subnet });
     const policy = { policy: { project_id: 'p', name } };
-    await ask('POST', '/v2.0/qos/policies', policy);
+    await request('POST', '/v2.0/qos/policies', policy);
   },
-  read: async (ask) => {
-    const list = async (path: string, at = path) => (await ask('GET', `/v2.0/${path}`)).body[at.replaceAll('-', '_')];
-    const tags = (await list('networks')).flatMap((each: { tags: string[] }) => each.tags);
-    const ports = (await list('ports')).filter((each: { fixed_ips: unknown[] }) => each.fixed_ips.length === 1);
-    const lists = ['networks', 'subnets', 'routers', 'security-groups'].map(async (what) => named(await list(what)));
-    return inEach(tags, named(ports), named(await list('qos/policies', 'policies')), ...(await Promise.all(lists)));
+  read: async (request) => {
+    const list = async (path: string, field = path) =>
+      (await request('GET', `/v2.0/${path}`)).body[field.replaceAll('-', '_')];
+    const tags = (await list('networks')).flatMap((item: { tags: string[] }) => item.tags);
+    const ports = (await list('ports')).filter((item: { fixed_ips: unknown[] }) => item.fixed_ips.length === 1);
+    const lists = ['networks', 'subnets', 'routers', 'security-groups'].map(async (resource) =>
+      namesOf(await list(resource)),
+    );
+    return intersect(
+      tags,
+      namesOf(ports),
+      namesOf(await list('qos/policies', 'policies')),
+      ...(await Promise.all(lists)),
+    );
   },
 };
 
-const asAdmin = {
+const adminHeaders = {
   'X-User-Id': 'admin',
   'X-Project-Id': 'p',
   'X-Roles': 'admin,member,reader',
@@ -215,8 +234,8 @@ const asAdmin = {
 const novaConf = ['--config-file', '/etc/nova/nova.conf'];
 const novaManage = [`${bin}/nova-manage`, ...novaConf];
 
-const nova: Service = {
-  counts: true,
+const nova: SchemaTestService = {
+  checksServiceVersions: true,
   databases: ['nova', 'nova_api', 'nova_cell0'],
   module: 'nova.wsgi.osapi_compute:application',
   files: (url) => ({
@@ -236,30 +255,31 @@ const nova: Service = {
     [...novaManage, 'api_db', 'sync'],
     [...novaManage, 'db', 'sync'],
   ],
-  begin: [
+  bootstrap: [
     [...novaManage, 'cell_v2', 'map_cell0'],
     [...novaManage, 'db', 'sync'],
     [...novaManage, 'cell_v2', 'create_cell', '--name', 'cell1'],
   ],
-  write: async (ask, name, run) => {
-    await ask('POST', '/v2.1/flavors', { flavor: { name, ram: 64, vcpus: 1, disk: 0 } }, asAdmin);
-    await ask('POST', '/v2.1/os-aggregates', { aggregate: { name } }, asAdmin);
-    await ask('POST', '/v2.1/os-server-groups', { server_group: { name, policy: 'affinity' } }, asAdmin);
-    await run(server(name));
+  write: async (request, name, run) => {
+    await request('POST', '/v2.1/flavors', { flavor: { name, ram: 64, vcpus: 1, disk: 0 } }, adminHeaders);
+    await request('POST', '/v2.1/os-aggregates', { aggregate: { name } }, adminHeaders);
+    await request('POST', '/v2.1/os-server-groups', { server_group: { name, policy: 'affinity' } }, adminHeaders);
+    await run(createInstanceScript(name));
   },
-  read: async (ask) => {
-    const list = async (path: string, at: string) => (await ask('GET', `/v2.1/${path}`, undefined, asAdmin)).body[at];
-    return inEach(
-      named(await list('flavors', 'flavors')),
-      named(await list('os-aggregates', 'aggregates')),
-      named(await list('os-server-groups', 'server_groups')),
-      named(await list('servers?all_tenants=1', 'servers')),
+  read: async (request) => {
+    const list = async (path: string, field: string) =>
+      (await request('GET', `/v2.1/${path}`, undefined, adminHeaders)).body[field];
+    return intersect(
+      namesOf(await list('flavors', 'flavors')),
+      namesOf(await list('os-aggregates', 'aggregates')),
+      namesOf(await list('os-server-groups', 'server_groups')),
+      namesOf(await list('servers?all_tenants=1', 'servers')),
     );
   },
 };
 
 /** What nova-conductor writes of a server, and of the compute that it is on. */
-const server = (name: string): string => `
+const createInstanceScript = (name: string): string => `
 from nova import config, context, objects
 objects.register_all()
 config.parse_args(["test", "--config-file", "/etc/nova/nova.conf"])
@@ -275,7 +295,7 @@ with context.target_cell(admin, cell) as inside:
 objects.InstanceMapping(admin, instance_uuid=instance.uuid, cell_mapping=cell, project_id="p", user_id="admin", queued_for_delete=False).create()
 `;
 
-export const services: Readonly<Record<string, Service>> = {
+export const schemaTestServices: Readonly<Record<string, SchemaTestService>> = {
   Keystone: keystone,
   Glance: glance,
   Placement: placement,

@@ -1,41 +1,55 @@
-import { condition, ensureOperator, makeNamespace } from './cloud.ts';
+import { waitForCondition, ensureOperator, createRestrictedNamespace } from './cloud.ts';
 import { kubectl } from './kubectl.ts';
-import { makeImage } from './life.ts';
-import { applyControlPlane, cloud, controlPlane, lines, name } from './whole-cloud.ts';
+import { ensureTestImage } from './life.ts';
+import {
+  applyControlPlane,
+  controlPlaneNamespace,
+  controlPlaneRef,
+  runAdminScript,
+  controlPlaneName,
+} from './whole-cloud.ts';
 
 /** Installs the operator, applies the minimal control plane or the given spec, and waits until it is Ready. */
 export async function deployControlPlane(spec?: object): Promise<void> {
   await ensureOperator();
-  await makeNamespace(cloud);
+  await createRestrictedNamespace(controlPlaneNamespace);
   await applyControlPlane(spec);
-  await condition(cloud, controlPlane, 'Ready', 420);
+  await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 420);
 }
 
 /** Applies a JSON merge patch to the spec of the control plane. */
-export function patch(spec: object): Promise<string> {
-  return kubectl(['patch', '-n', cloud, controlPlane, '--type=merge', '-p', JSON.stringify({ spec })]);
+export function patchControlPlaneSpec(spec: object): Promise<string> {
+  return kubectl([
+    'patch',
+    '-n',
+    controlPlaneNamespace,
+    controlPlaneRef,
+    '--type=merge',
+    '-p',
+    JSON.stringify({ spec }),
+  ]);
 }
 
 /** Creates an instance with 1 vCPU and 64 MiB, optionally on a given compute host, and waits until it is built. */
-export async function createServer(server: string, host?: string): Promise<void> {
-  await makeImage();
+export async function createInstance(server: string, host?: string): Promise<void> {
+  await ensureTestImage();
   const options = `--image picture --flavor ${server} --nic none ${host === undefined ? '' : `--host ${host}`}`;
-  await lines(
+  await runAdminScript(
     `openstack flavor create --ram 64 --disk 0 --vcpus 1 ${server}
      openstack --os-compute-api-version 2.74 server create ${options} --wait ${server}`,
   );
 }
 
 /** Returns the ID, the status and the compute host of an instance. Throws if it does not exist. */
-export async function getServer(server: string): Promise<{ id: string; status: string; host: string }> {
-  const json = (await lines(`openstack server show ${server} -f json --noindent`)).at(-1) ?? '';
+export async function getInstance(server: string): Promise<{ id: string; status: string; host: string }> {
+  const json = (await runAdminScript(`openstack server show ${server} -f json --noindent`)).at(-1) ?? '';
   const fields = JSON.parse(json) as { id: string; status: string; 'OS-EXT-SRV-ATTR:host': string };
   return { id: fields.id, status: fields.status, host: fields['OS-EXT-SRV-ATTR:host'] };
 }
 
 /** Creates a network with one subnet and one port. Returns the ID of the network. */
 export async function createNetwork(network: string): Promise<string> {
-  const [id = ''] = await lines(
+  const [id = ''] = await runAdminScript(
     `openstack network create ${network} -f value -c id
      openstack subnet create --network ${network} --subnet-range 10.1.0.0/24 ${network}
      openstack port create --network ${network} ${network}`,
@@ -44,7 +58,7 @@ export async function createNetwork(network: string): Promise<string> {
 }
 
 /** Returns the output of `ovn-nbctl show`. */
-export function showNorthbound(): Promise<string> {
+export function showOvnNorthbound(): Promise<string> {
   const command = ['ovn-nbctl', '--db=unix:/run/ovn/ovnnb_db.sock', 'show'];
-  return kubectl(['exec', '-n', cloud, `${name}-ovn-nb-db-0`, '--', ...command]);
+  return kubectl(['exec', '-n', controlPlaneNamespace, `${controlPlaneName}-ovn-nb-db-0`, '--', ...command]);
 }

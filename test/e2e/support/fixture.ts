@@ -1,9 +1,9 @@
 import { beforeEach } from 'vitest';
-import { dump } from './dump.ts';
+import { dumpClusterState } from './dump.ts';
 import { startNode } from './node.ts';
-import { all } from './tried.ts';
+import { allTestedReleases } from './tried.ts';
 
-export interface Fixture {
+export interface DeploymentFixture {
   /** Marks the cluster as changed. The next test, if there is one, starts with a new cluster. */
   readonly discard: () => void;
 }
@@ -15,18 +15,18 @@ export interface Fixture {
  * cluster and runs `deploy` again, so one failure does not cause others. If `deploy` itself fails, all remaining tests
  * fail immediately with its error.
  */
-export function useFixture(namespaces: readonly string[], deploy: () => Promise<unknown>): Fixture {
+export function useDeploymentFixture(namespaces: readonly string[], deploy: () => Promise<unknown>): DeploymentFixture {
   let deployment: Promise<unknown> | undefined;
   let isDeployed = false;
   let isDiscarded = false;
   const discard = (): void => {
     isDiscarded = true;
   };
-  const printState = async (): Promise<void> => console.log(await dump(namespaces));
+  const printState = async (): Promise<void> => console.log(await dumpClusterState(namespaces));
 
   beforeEach(async ({ onTestFailed }) => {
     if (isDeployed && isDiscarded) {
-      startNode(all);
+      startNode(allTestedReleases);
       [deployment, isDeployed, isDiscarded] = [undefined, false, false];
     }
     deployment ??= deploy().catch(async (error: unknown) => {

@@ -1,17 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { memberProgram } from '../../../src/machines/parts/data/galera-member.ts';
-import { startPlugin } from '../../support/plugin.ts';
-import { installOperator, makeNamespace, rootSql } from './cloud.ts';
-import { apply, cluster, kubectl, until } from './kubectl.ts';
-import { clientPod, run, settled } from './members.ts';
+import { galeraAgentScript } from '../../../src/machines/parts/data/galera-member.ts';
+import { spawnKubectlPlugin } from '../../support/plugin.ts';
+import { installOperator, createRestrictedNamespace, runSqlAsRoot } from './cloud.ts';
+import { applyObject, readClusterInfo, kubectl, waitFor } from './kubectl.ts';
+import { startClientPod, runPythonInClientPod, waitForReadyMembers } from './members.ts';
 
 /** A Galera cluster, `m`, on one node. */
 
-export const namespace = 'galera';
-export const members = [0, 1, 2].map((ordinal) => `m-${ordinal}`);
+export const galeraNamespace = 'galera';
+export const galeraMemberPods = [0, 1, 2].map((ordinal) => `m-${ordinal}`);
 
-interface Written {
+interface WriteLoadStats {
   readonly answered: number;
   readonly lost: number;
   readonly failed: number;
@@ -19,40 +19,45 @@ interface Written {
 }
 
 /** The operator, a server that is alone, and who writes to it. */
-export async function begin(spec: object = {}): Promise<void> {
+export async function deploySingleMariaDB(spec: object = {}): Promise<void> {
   await installOperator();
-  await makeNamespace(namespace);
-  await write(spec);
-  await clientPod(namespace, [
-    { name: 'DATABASE', value: `m.${namespace}.svc` },
+  await createRestrictedNamespace(galeraNamespace);
+  await applyMariaDB(spec);
+  await startClientPod(galeraNamespace, [
+    { name: 'DATABASE', value: `m.${galeraNamespace}.svc` },
     { name: 'PASSWORD', valueFrom: { secretKeyRef: { name: 'm-root-password', key: 'password' } } },
   ]);
-  await settled(namespace, 'mariadb/m', 1);
+  await waitForReadyMembers(galeraNamespace, 'mariadb/m', 1);
 }
 
-export async function grow(spec: object = {}): Promise<void> {
-  await write({ galeraEnabled: true, replicas: 3, spread: 'Preferred', ...spec });
-  await settled(namespace, 'mariadb/m', 3);
+export async function scaleToGaleraCluster(spec: object = {}): Promise<void> {
+  await applyMariaDB({ galeraEnabled: true, replicas: 3, spread: 'Preferred', ...spec });
+  await waitForReadyMembers(galeraNamespace, 'mariadb/m', 3);
 }
 
 /** Injects a fault into the cluster under write load. Asserts that no acknowledged row is lost and that all members agree. */
-export async function during(injectFault: () => Promise<unknown>): Promise<Written> {
-  const written = await whileWriting(async () => {
+export async function injectFaultUnderWriteLoad(injectFault: () => Promise<unknown>): Promise<WriteLoadStats> {
+  const stats = await runWithWriteLoad(async () => {
     await injectFault();
     // The Pod status lags behind a killed server, so query the members first.
-    await until('all members to be synced', 240, areSynced, 1000);
-    await settled(namespace, 'mariadb/m', 3);
+    await waitFor('all members to be synced', 240, areMembersSynced, 1000);
+    await waitForReadyMembers(galeraNamespace, 'mariadb/m', 3);
   });
-  console.log(`  ${expect.getState().currentTestName}: ${JSON.stringify(written)}`);
-  expect(written.lost).toBe(0);
-  await areEqual();
-  return written;
+  console.log(`  ${expect.getState().currentTestName}: ${JSON.stringify(stats)}`);
+  expect(stats.lost).toBe(0);
+  await expectEqualChecksums();
+  return stats;
 }
 
 /** Runs `action` under write load. Rows must be acknowledged both before and after it; otherwise this function throws. */
-export async function whileWriting(action: () => Promise<unknown> = () => Promise.resolve()): Promise<Written> {
+export async function runWithWriteLoad(
+  action: () => Promise<unknown> = () => Promise.resolve(),
+): Promise<WriteLoadStats> {
   await inClient('rm -f /tmp/stop; : >/tmp/acknowledged');
-  const writer = run<Written>(namespace, readFileSync(new URL('writes.py', import.meta.url), 'utf8'));
+  const writer = runPythonInClientPod<WriteLoadStats>(
+    galeraNamespace,
+    readFileSync(new URL('writes.py', import.meta.url), 'utf8'),
+  );
   const actions = async (): Promise<void> => {
     try {
       await waitForMoreRows();
@@ -62,30 +67,32 @@ export async function whileWriting(action: () => Promise<unknown> = () => Promis
       await inClient(': >/tmp/stop');
     }
   };
-  const [written] = await Promise.all([writer, actions()]);
-  return written;
+  const [stats] = await Promise.all([writer, actions()]);
+  return stats;
 }
 
 async function waitForMoreRows(): Promise<void> {
   const count = async (): Promise<number> => Number(await inClient('stat -c %s /tmp/acknowledged'));
   const goal = (await count()) + 500;
-  await until('500 more acknowledged rows', 60, async () => (await count()) >= goal, 500);
+  await waitFor('500 more acknowledged rows', 60, async () => (await count()) >= goal, 500);
 }
 
 function inClient(script: string): Promise<string> {
-  return kubectl(['exec', '-n', namespace, 'client', '--', 'sh', '-c', script]);
+  return kubectl(['exec', '-n', galeraNamespace, 'client', '--', 'sh', '-c', script]);
 }
 
-async function areSynced(): Promise<boolean> {
+async function areMembersSynced(): Promise<boolean> {
   const query = "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_size', 'wsrep_local_state_comment')";
-  const states = await Promise.all(members.map((pod) => rootSql(namespace, pod, query).catch(() => '')));
+  const states = await Promise.all(
+    galeraMemberPods.map((pod) => runSqlAsRoot(galeraNamespace, pod, query).catch(() => '')),
+  );
   return states.every((state) => state.includes('\tSynced\n') && state.includes('\t3\n'));
 }
 
 /** Returns the name of the Pod that receives the connections of clients. */
-export function findWriter(): Promise<string> {
-  return run(
-    namespace,
+export function findGaleraWriter(): Promise<string> {
+  return runPythonInClientPod(
+    galeraNamespace,
     `import json, os, pymysql
 cursor = pymysql.connect(host=os.environ['DATABASE'], user='root', password=os.environ['PASSWORD']).cursor()
 cursor.execute('SELECT @@hostname')
@@ -94,31 +101,41 @@ print(json.dumps(cursor.fetchone()[0]))`,
 }
 
 /** As when they crash: their Pods stay. */
-export function killServers(...pods: readonly string[]): Promise<unknown> {
-  return Promise.all(pods.map((pod) => kubectl(['exec', '-n', namespace, pod, '--', 'pkill', '-9', '-x', 'mariadbd'])));
+export function killMariaDBProcesses(...pods: readonly string[]): Promise<unknown> {
+  return Promise.all(
+    pods.map((pod) => kubectl(['exec', '-n', galeraNamespace, pod, '--', 'pkill', '-9', '-x', 'mariadbd'])),
+  );
 }
 
 /** Returns the number and the checksum of the rows on a member. */
-export function checksum(pod: string): Promise<string> {
+export function getMemberChecksum(pod: string): Promise<string> {
   // A member may still be applying the last rows. wsrep_sync_wait makes the query wait for them.
-  const sum = 'SET wsrep_sync_wait = 1; SELECT COUNT(*), SUM(CRC32(CONCAT(id, worker, number))) FROM written.rows';
-  return rootSql(namespace, pod, sum);
+  const query = 'SET wsrep_sync_wait = 1; SELECT COUNT(*), SUM(CRC32(CONCAT(id, worker, number))) FROM written.rows';
+  return runSqlAsRoot(galeraNamespace, pod, query);
 }
 
-export async function areEqual(): Promise<void> {
-  const sums = await Promise.all(members.map(checksum));
+export async function expectEqualChecksums(): Promise<void> {
+  const sums = await Promise.all(galeraMemberPods.map(getMemberChecksum));
   expect(new Set(sums).size, sums.join('')).toBe(1);
 }
 
-export function write(spec: object): Promise<string> {
-  return apply({ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'MariaDB', metadata: { name: 'm', namespace }, spec });
+export function applyMariaDB(spec: object): Promise<string> {
+  return applyObject({
+    apiVersion: 'openstack.k8s.io/v1alpha1',
+    kind: 'MariaDB',
+    metadata: { name: 'm', namespace: galeraNamespace },
+    spec,
+  });
 }
 
 /** Waits until `why` names the member and reports a status of the Galera agent, given as the name of its constant. */
-export async function waitForStatus(member: string, status: string): Promise<void> {
-  const message = new RegExp(`^${status} = '(.+)'$`, 'm').exec(memberProgram)?.[1];
+export async function waitForGaleraAgentStatus(member: string, status: string): Promise<void> {
+  const message = new RegExp(`^${status} = '(.+)'$`, 'm').exec(galeraAgentScript)?.[1];
   if (message === undefined) throw new Error(`the Galera agent does not define ${status}`);
   const hasStatus = (output: string): boolean => output.includes(member) && output.includes(message);
-  const why = async () => (await startPlugin(cluster().kubeconfig, 'why', '-n', namespace, 'mariadb/m').ended).said;
-  console.log(await until(`why to report ${status}`, 40, () => why().then((said) => hasStatus(said) && said), 3000));
+  const runWhy = async () =>
+    (await spawnKubectlPlugin(readClusterInfo().kubeconfig, 'why', '-n', galeraNamespace, 'mariadb/m').exited).stdout;
+  console.log(
+    await waitFor(`why to report ${status}`, 40, () => runWhy().then((output) => hasStatus(output) && output), 3000),
+  );
 }

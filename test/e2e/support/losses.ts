@@ -1,23 +1,23 @@
 import { execFileSync } from 'node:child_process';
-import { quantityValue } from '../../../src/kube/quantity.ts';
-import { containerOf, ctr } from './cloud.ts';
-import { get, kubectl, list } from './kubectl.ts';
+import { parseQuantity } from '../../../src/kube/quantity.ts';
+import { getRunningContainerId, runContainerdCli } from './cloud.ts';
+import { getObject, kubectl, listObjects } from './kubectl.ts';
 
 /** Its program stands still: what asks it waits, and no connection ends. In a container that is paused no probe runs at all. */
-export function freeze(container: string): void {
-  ctr('task', 'kill', '--signal', 'SIGSTOP', container);
+export function freezeContainer(container: string): void {
+  runContainerdCli('task', 'kill', '--signal', 'SIGSTOP', container);
 }
 
-export function thaw(container: string): void {
-  ctr('task', 'kill', '--signal', 'SIGCONT', container);
+export function thawContainer(container: string): void {
+  runContainerdCli('task', 'kill', '--signal', 'SIGCONT', container);
 }
 
 /** From this Pod no packet comes to that one any more; returns how that ends. */
-export async function cutOff(namespace: string, pod: string, from: string): Promise<() => void> {
-  const container = await containerOf(namespace, pod);
-  const running = ctr('task', 'ls').split('\n');
+export async function blockPodTraffic(namespace: string, pod: string, targetPod: string): Promise<() => void> {
+  const container = await getRunningContainerId(namespace, pod);
+  const running = runContainerdCli('task', 'ls').split('\n');
   const [, pid = ''] = running.find((line) => line.startsWith(container ?? ' '))?.split(/\s+/) ?? [];
-  const { podIP = '' } = ((await get(namespace, 'pod', from))?.['status'] ?? {}) as { podIP?: string };
+  const { podIP = '' } = ((await getObject(namespace, 'pod', targetPod))?.['status'] ?? {}) as { podIP?: string };
   const route = (verb: 'add' | 'del'): void => {
     execFileSync('nsenter', ['-t', pid, '-n', 'ip', 'route', verb, 'blackhole', `${podIP}/32`], { stdio: 'pipe' });
   };
@@ -26,8 +26,8 @@ export async function cutOff(namespace: string, pod: string, from: string): Prom
 }
 
 /** Service → how many of its Pods answer. */
-export async function endpoints(namespace: string): Promise<Record<string, number>> {
-  const slices = await list(namespace, 'endpointslices');
+export async function countReadyEndpoints(namespace: string): Promise<Record<string, number>> {
+  const slices = await listObjects(namespace, 'endpointslices');
   const counts = slices.map((slice): [string, number] => {
     const all = (slice['endpoints'] ?? []) as { conditions?: { ready?: boolean } }[];
     const service = slice.metadata.labels?.['kubernetes.io/service-name'] ?? '';
@@ -36,13 +36,13 @@ export async function endpoints(namespace: string): Promise<Record<string, numbe
   return Object.fromEntries(counts);
 }
 
-interface Use {
+interface ContainerMemoryUsage {
   readonly container: string;
   readonly requestMiB: number;
   readonly usedMiB: number;
 }
 
-interface Summary {
+interface KubeletStatsSummary {
   readonly pods: {
     readonly podRef: { readonly name: string; readonly namespace: string };
     readonly containers: { readonly name: string; readonly memory?: { readonly rssBytes?: number } }[];
@@ -50,18 +50,20 @@ interface Summary {
 }
 
 /** What the containers that run ask for and have in memory, as the kubelet counts it. */
-export async function memory(namespace: string): Promise<Use[]> {
-  const [node] = await list(namespace, 'nodes');
+export async function getContainerMemoryUsage(namespace: string): Promise<ContainerMemoryUsage[]> {
+  const [node] = await listObjects(namespace, 'nodes');
   const summary = await kubectl(['get', '--raw', `/api/v1/nodes/${node?.metadata.name}/proxy/stats/summary`]);
-  const stats = (JSON.parse(summary) as Summary).pods.filter(({ podRef }) => podRef.namespace === namespace);
-  const pods = await list(namespace, 'pods', '--field-selector=status.phase=Running');
+  const stats = (JSON.parse(summary) as KubeletStatsSummary).pods.filter(
+    ({ podRef }) => podRef.namespace === namespace,
+  );
+  const pods = await listObjects(namespace, 'pods', '--field-selector=status.phase=Running');
   return pods.flatMap((pod) => {
     const { containers } = pod['spec'] as { containers: Container[] };
-    const found = stats.find(({ podRef }) => podRef.name === pod.metadata.name)?.containers ?? [];
+    const containerStats = stats.find(({ podRef }) => podRef.name === pod.metadata.name)?.containers ?? [];
     return containers.map(({ name, resources }) => ({
       container: `${pod.metadata.name}/${name}`,
-      requestMiB: inMiB(quantityValue(resources?.requests?.memory ?? '0') ?? 0),
-      usedMiB: inMiB(found.find((one) => one.name === name)?.memory?.rssBytes ?? 0),
+      requestMiB: toMiB(parseQuantity(resources?.requests?.memory ?? '0') ?? 0),
+      usedMiB: toMiB(containerStats.find((entry) => entry.name === name)?.memory?.rssBytes ?? 0),
     }));
   });
 }
@@ -71,6 +73,6 @@ interface Container {
   readonly resources?: { readonly requests?: { readonly memory?: string } };
 }
 
-function inMiB(bytes: number): number {
+function toMiB(bytes: number): number {
   return Math.round(bytes / 2 ** 20);
 }

@@ -1,4 +1,4 @@
-import { apply, get, kubectl, list, until, within } from './kubectl.ts';
+import { applyObject, getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from './kubectl.ts';
 import { keystoneImage } from './openstack.ts';
 
 interface Status {
@@ -8,38 +8,43 @@ interface Status {
 
 function isReady(status: unknown): boolean {
   const { conditions = [] } = (status ?? {}) as Status;
-  return conditions.some((each) => each.type === 'Ready' && each.status === 'True');
+  return conditions.some((condition) => condition.type === 'Ready' && condition.status === 'True');
 }
 
 /** The resource (`kind/name`) says so of what is wanted now, and so many of its servers answer. */
-export async function settled(namespace: string, resource: string, count: number, component = 'server'): Promise<void> {
+export async function waitForReadyMembers(
+  namespace: string,
+  resource: string,
+  count: number,
+  component = 'server',
+): Promise<void> {
   const [kind = '', name = ''] = resource.split('/');
-  await until(`${count} members of ${resource}`, 240, async () => {
-    const found = await get(namespace, kind, name);
-    const isSeen = (found?.['status'] as Status | undefined)?.observedGeneration === found?.metadata.generation;
-    const pods = await list(namespace, 'pods', '-l', `app.kubernetes.io/component=${component}`);
-    const areAll = pods.length === count && pods.every(({ status }) => isReady(status));
-    return isSeen && isReady(found?.['status']) && areAll;
+  await waitFor(`${count} members of ${resource}`, 240, async () => {
+    const found = await getObject(namespace, kind, name);
+    const isObserved = (found?.['status'] as Status | undefined)?.observedGeneration === found?.metadata.generation;
+    const pods = await listObjects(namespace, 'pods', '-l', `app.kubernetes.io/component=${component}`);
+    const areAllPodsReady = pods.length === count && pods.every(({ status }) => isReady(status));
+    return isObserved && isReady(found?.['status']) && areAllPodsReady;
   });
 }
 
 /** A Pod with the libraries by which OpenStack's services speak to databases and brokers. */
-export async function clientPod(namespace: string, env: readonly object[]): Promise<void> {
+export async function startClientPod(namespace: string, env: readonly object[]): Promise<void> {
   const securityContext = { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } };
   const container = { name: 'client', image: keystoneImage, command: ['sleep', 'infinity'], env, securityContext };
   const restricted = { runAsNonRoot: true, runAsUser: 42425, seccompProfile: { type: 'RuntimeDefault' } };
-  await apply({
+  await applyObject({
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: { name: 'client', namespace },
     spec: { containers: [container], securityContext: restricted, terminationGracePeriodSeconds: 0 },
   });
-  await kubectl(['wait', '-n', namespace, 'pod/client', '--for=condition=Ready', within(90)]);
+  await kubectl(['wait', '-n', namespace, 'pod/client', '--for=condition=Ready', kubectlTimeoutFlag(90)]);
 }
 
 /** What a program in Python says there, as JSON. */
-export async function run<T>(namespace: string, program: string, ...args: string[]): Promise<T> {
+export async function runPythonInClientPod<T>(namespace: string, program: string, ...args: string[]): Promise<T> {
   const python = ['/var/lib/kolla/venv/bin/python3', '-W', 'ignore', '-', ...args];
-  const said = await kubectl(['exec', '-i', '-n', namespace, 'client', '--', ...python], program);
-  return JSON.parse(said) as T;
+  const output = await kubectl(['exec', '-i', '-n', namespace, 'client', '--', ...python], program);
+  return JSON.parse(output) as T;
 }

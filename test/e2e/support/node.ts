@@ -2,15 +2,15 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 
 /** With `KEEP_NODE=1`, tests reuse a running node with everything on it, and leave it running. */
-export const keepsNode = process.env['KEEP_NODE'] !== undefined;
+export const shouldKeepNode = process.env['KEEP_NODE'] !== undefined;
 
 /** Builds the image `openstack-operator:dev` from the checkout at `tree`. Needs root. Throws if a build step fails. */
-export function buildOperatorImage(tree: string): void {
+export function buildOperatorImage(checkout: string): void {
   // The operator runs as a non-root user, which must be able to read the bundle.
   process.umask(0o022);
-  run('cluster/deps.sh', 'cluster', 'node', 'images');
-  execFileSync(process.execPath, ['scripts/build.ts'], { cwd: tree, stdio: 'inherit' });
-  run('cluster/images/operator.sh', join(tree, 'dist'));
+  runScript('cluster/deps.sh', 'cluster', 'node', 'images');
+  execFileSync(process.execPath, ['scripts/build.ts'], { cwd: checkout, stdio: 'inherit' });
+  runScript('cluster/images/operator.sh', join(checkout, 'dist'));
 }
 
 /**
@@ -19,15 +19,15 @@ export function buildOperatorImage(tree: string): void {
  */
 export function startNode(releases: readonly string[]): void {
   stopNode();
-  if (!keepsNode) run('cluster/stop.sh', '--name', 'node', '--wipe');
-  run('cluster/node-start.sh', ...releases);
+  if (!shouldKeepNode) runScript('cluster/stop.sh', '--name', 'node', '--wipe');
+  runScript('cluster/node-start.sh', ...releases);
 }
 
 /** Stops the node, its containers and its control plane. */
 export function stopNode(): void {
-  if (!keepsNode) run('cluster/node-stop.sh');
+  if (!shouldKeepNode) runScript('cluster/node-stop.sh');
 }
 
-function run(script: string, ...args: string[]): void {
+function runScript(script: string, ...args: string[]): void {
   execFileSync('bash', [script, ...args], { stdio: ['ignore', 'ignore', 'inherit'] });
 }

@@ -3,12 +3,12 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { toolPath } from '../../support/tools.ts';
-import { cluster, until } from './kubectl.ts';
+import { readClusterInfo, waitFor } from './kubectl.ts';
 
 const registry = '127.0.0.1:5005';
 
 /** What is otherwise here than the pages say: the registry, which asks nobody who he is; where programs go; who says yes. */
-const otherwise = (bin: string): readonly (readonly [string, string])[] => [
+const substitutions = (bin: string): readonly (readonly [string, string])[] => [
   ['sudo skopeo login registry.site && sudo helm registry login registry.site', 'true'],
   ['registry.site', registry],
   ['/usr/local/bin/', bin],
@@ -16,47 +16,47 @@ const otherwise = (bin: string): readonly (readonly [string, string])[] => [
 ];
 
 /** Programs that this machine has elsewhere or not at all; its registry speaks plain HTTP. */
-const programs = (): Readonly<Record<string, string>> => ({
-  kubectl: `exec ${join(cluster().bin, 'kubectl')} "$@"`,
+const wrapperScripts = (): Readonly<Record<string, string>> => ({
+  kubectl: `exec ${join(readClusterInfo().bin, 'kubectl')} "$@"`,
   helm: `case $1 in install | upgrade) set -- "$@" --plain-http;; esac; exec ${toolPath('helm')} "$@"`,
   sudo: 'exec "$@"',
 });
 
-interface Line {
+interface DocumentedCommand {
   /** The heading that it stands under. */
-  readonly under: string;
+  readonly heading: string;
   readonly text: string;
 }
 
 /** Returns the commands in the fenced `sh` blocks of a page. Continuation lines are joined, and comments are skipped. */
-export function linesOf(page: string): Line[] {
-  const commands: Line[] = [];
-  let under = '';
+export function readDocumentedCommands(page: string): DocumentedCommand[] {
+  const commands: DocumentedCommand[] = [];
+  let heading = '';
   let language: string | undefined;
   for (const line of readFileSync(page, 'utf8')
     .replaceAll(/\\\n\s*/g, '')
     .split('\n')) {
     const text = line.trim();
     if (text.startsWith('```')) language = language === undefined ? text.slice(3) : undefined;
-    else if (language === undefined) under = /^#+ (.*)/.exec(line)?.[1] ?? under;
-    else if (language === 'sh' && text !== '' && !text.startsWith('#')) commands.push({ under, text });
+    else if (language === undefined) heading = /^#+ (.*)/.exec(line)?.[1] ?? heading;
+    else if (language === 'sh' && text !== '' && !text.startsWith('#')) commands.push({ heading, text });
   }
   return commands;
 }
 
 /** Returns the commands under the given headings, in that order. Throws if a heading has no commands. */
-export function commandsUnder(page: string, ...headings: readonly string[]): string[] {
-  const lines = linesOf(page);
-  return headings.flatMap((heading) => {
-    const commands = lines.filter(({ under }) => under === heading).map(({ text }) => text);
-    if (commands.length === 0) throw new Error(`${page} has no commands under the heading "${heading}"`);
+export function commandsUnderHeadings(page: string, ...headings: readonly string[]): string[] {
+  const lines = readDocumentedCommands(page);
+  return headings.flatMap((wantedHeading) => {
+    const commands = lines.filter(({ heading }) => heading === wantedHeading).map(({ text }) => text);
+    if (commands.length === 0) throw new Error(`${page} has no commands under the heading "${wantedHeading}"`);
     return commands;
   });
 }
 
 /** The commands that build the operator and install it with Helm, together with the kubectl plugin. */
-export const helmInstallation = (): string[] =>
-  commandsUnder(
+export const helmInstallCommands = (): string[] =>
+  commandsUnderHeadings(
     'docs/installation/install.md',
     'Build and push the image and chart',
     'Install with Helm',
@@ -65,24 +65,24 @@ export const helmInstallation = (): string[] =>
   );
 
 /** Somebody new, with a copy of the repository, who types what the pages say. */
-export interface Reader {
+export interface DocsShell {
   /** Types it into bash; resolves to what it said, and throws where it ends with another code than 0 or these. */
-  readonly type: (line: string, ...codes: readonly number[]) => Promise<string>;
-  readonly leave: () => void;
+  readonly run: (line: string, ...allowedExitCodes: readonly number[]) => Promise<string>;
+  readonly close: () => void;
 }
 
-export async function newReader(): Promise<Reader> {
+export async function createDocsShell(): Promise<DocsShell> {
   const home = mkdtempSync(join(tmpdir(), 'reader-'));
   const bin = join(home, 'bin');
   const checkout = join(home, 'openstack-operator');
   for (const folder of [bin, checkout]) mkdirSync(folder);
-  for (const [name, does] of Object.entries(programs())) {
-    writeFileSync(join(bin, name), `#!/bin/sh\n${does}\n`);
+  for (const [name, script] of Object.entries(wrapperScripts())) {
+    writeFileSync(join(bin, name), `#!/bin/sh\n${script}\n`);
     chmodSync(join(bin, name), 0o755);
   }
   const copy = `git ls-files -z --cached --others --exclude-standard | xargs -0 cp --parents -Pt "${checkout}"`;
   execFileSync('bash', ['-c', copy]);
-  const serving = spawn(toolPath('registry'), ['serve', 'test/e2e/support/registry.yml'], {
+  const registryProcess = spawn(toolPath('registry'), ['serve', 'test/e2e/support/registry.yml'], {
     env: {
       ...process.env,
       REGISTRY_STORAGE_FILESYSTEM_ROOTDIRECTORY: join(home, 'registry'),
@@ -90,7 +90,7 @@ export async function newReader(): Promise<Reader> {
     },
     stdio: 'ignore',
   });
-  await until('the registry to answer', 20, () =>
+  await waitFor('the registry to answer', 20, () =>
     fetch(`http://${registry}/v2/`).then(
       ({ ok }) => ok,
       () => false,
@@ -99,25 +99,25 @@ export async function newReader(): Promise<Reader> {
   const env = {
     ...process.env,
     PATH: [bin, process.env['PATH']].join(delimiter),
-    KUBECONFIG: cluster().kubeconfig,
+    KUBECONFIG: readClusterInfo().kubeconfig,
   };
   return {
-    type: async (line, ...codes) => {
-      const typed = otherwise(bin).reduce((text, [from, to]) => text.replaceAll(from, to), line);
-      console.log(`$ ${typed}`);
-      const child = spawn('bash', ['-c', `exec 2>&1; ${typed}`], {
+    run: async (line, ...allowedExitCodes) => {
+      const command = substitutions(bin).reduce((text, [from, to]) => text.replaceAll(from, to), line);
+      console.log(`$ ${command}`);
+      const child = spawn('bash', ['-c', `exec 2>&1; ${command}`], {
         cwd: checkout,
         env,
         stdio: ['ignore', 'pipe', 'inherit'],
       });
-      let said = '';
-      for await (const chunk of child.stdout) said += String(chunk);
+      let output = '';
+      for await (const chunk of child.stdout) output += String(chunk);
       const code = child.exitCode ?? (await new Promise<number>((resolve) => child.once('exit', resolve)));
-      if (code !== 0 && !codes.includes(code)) throw new Error(`${typed}\nended with ${code}: ${said}`);
-      return said;
+      if (code !== 0 && !allowedExitCodes.includes(code)) throw new Error(`${command}\nended with ${code}: ${output}`);
+      return output;
     },
-    leave: () => {
-      serving.kill();
+    close: () => {
+      registryProcess.kill();
       rmSync(home, { recursive: true, force: true });
     },
   };

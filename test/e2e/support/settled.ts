@@ -1,15 +1,23 @@
 import type { KubeObject } from '../../../src/kube/object.ts';
-import { list } from './kubectl.ts';
-import { cloud, services } from './whole-cloud.ts';
+import { listObjects } from './kubectl.ts';
+import { controlPlaneNamespace, controlPlaneServices } from './whole-cloud.ts';
 
-const types = ['openstackcontrolplanes', ...services.map(([type]) => type), 'deployments', 'statefulsets', 'jobs'];
+const types = [
+  'openstackcontrolplanes',
+  ...controlPlaneServices.map(([type]) => type),
+  'deployments',
+  'statefulsets',
+  'jobs',
+];
 
 /** What is not done in the cloud: resources that are not Ready, rollouts and Jobs on their way. */
-export async function unsettled(): Promise<string[]> {
+export async function listUnreadyResources(): Promise<string[]> {
   // Asked often, on the processors of the cloud: mostly the control plane tells.
-  const planes = await list(cloud, 'openstackcontrolplanes');
-  const all = planes.every(isSettled) ? await list(cloud, types.join(',')) : planes;
-  return all.filter((each) => !isSettled(each)).map(({ kind, metadata }) => `${kind}/${metadata.name}`);
+  const controlPlanes = await listObjects(controlPlaneNamespace, 'openstackcontrolplanes');
+  const objects = controlPlanes.every(isSettled)
+    ? await listObjects(controlPlaneNamespace, types.join(','))
+    : controlPlanes;
+  return objects.filter((item) => !isSettled(item)).map(({ kind, metadata }) => `${kind}/${metadata.name}`);
 }
 
 interface Status {
@@ -22,20 +30,21 @@ interface Status {
 }
 
 function isSettled(object: KubeObject): boolean {
-  const { replicas: wanted = 1 } = object['spec'] as { replicas?: number };
+  const { replicas: desiredReplicas = 1 } = object['spec'] as { replicas?: number };
   const status = (object['status'] ?? {}) as Status;
-  const seen = status.observedGeneration === object.metadata.generation;
-  const says = (type: string): boolean =>
-    status.conditions?.some((each) => each.type === type && each.status === 'True') ?? false;
-  const all = (...counts: (number | undefined)[]): boolean => counts.every((count = 0) => count === wanted);
+  const isObserved = status.observedGeneration === object.metadata.generation;
+  const hasCondition = (type: string): boolean =>
+    status.conditions?.some((item) => item.type === type && item.status === 'True') ?? false;
+  const allMatchDesired = (...counts: (number | undefined)[]): boolean =>
+    counts.every((count = 0) => count === desiredReplicas);
   switch (object.kind) {
     case 'Job':
-      return says('Complete');
+      return hasCondition('Complete');
     case 'Deployment':
-      return seen && all(status.replicas, status.updatedReplicas, status.availableReplicas);
+      return isObserved && allMatchDesired(status.replicas, status.updatedReplicas, status.availableReplicas);
     case 'StatefulSet':
-      return seen && all(status.replicas, status.readyReplicas, status.updatedReplicas);
+      return isObserved && allMatchDesired(status.replicas, status.readyReplicas, status.updatedReplicas);
     default:
-      return seen && says('Ready');
+      return isObserved && hasCondition('Ready');
   }
 }

@@ -1,113 +1,149 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
-import { get, kubectl, list, until, within } from '../support/kubectl.ts';
-import { podsOf } from '../support/life.ts';
-import { cloud, lines, name } from '../support/whole-cloud.ts';
+import { getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
+import { listComponentPods } from '../support/life.ts';
+import { controlPlaneNamespace, runAdminScript, controlPlaneName } from '../support/whole-cloud.ts';
 
-export interface Fault {
+export interface VerifyFault {
   /** What a person would call it. */
-  readonly fault: string;
+  readonly description: string;
   /** The step that fails for it, and by which words one finds it. */
   readonly step: string;
-  readonly says: RegExp;
-  readonly plant: () => Promise<unknown>;
-  readonly mend: () => Promise<unknown>;
+  readonly messagePattern: RegExp;
+  readonly inject: () => Promise<unknown>;
+  readonly repair: () => Promise<unknown>;
 }
 
 /** Planted while every resource of the cloud is paused: the operator would mend them. */
-export const faults: readonly Fault[] = [
+export const verifyFaults: readonly VerifyFault[] = [
   {
-    fault: 'no Pod of Keystone',
+    description: 'no Pod of Keystone',
     step: 'token',
-    says: /keystone/,
-    ...without('keystone api', 'deployment/keystone-api'),
+    messagePattern: /keystone/,
+    ...scaleToZeroFault('keystone api', 'deployment/keystone-api'),
   },
   {
-    fault: 'another password in the Secret',
+    description: 'another password in the Secret',
     step: 'token',
-    says: /Secret\/cloud-keystone-admin-password/,
-    plant: async () => {
-      password = (await get(cloud, 'secret', admin))?.['data'] as typeof password;
-      await setPassword({ password: Buffer.from('another').toString('base64') });
+    messagePattern: /Secret\/cloud-keystone-admin-password/,
+    inject: async () => {
+      originalSecretData = (await getObject(controlPlaneNamespace, 'secret', adminSecretName))?.[
+        'data'
+      ] as typeof originalSecretData;
+      await patchAdminSecret({ password: Buffer.from('another').toString('base64') });
     },
-    mend: () => setPassword(password),
+    repair: () => patchAdminSecret(originalSecretData),
   },
   {
-    fault: 'the catalog says where no Glance is',
+    description: 'the catalog says where no Glance is',
     step: 'image',
-    says: /glance\.invalid/,
-    plant: () => setUrl('http://glance.invalid:9292'),
-    mend: () => setUrl(`http://${name}-glance-api.${cloud}.svc:9292`),
+    messagePattern: /glance\.invalid/,
+    inject: () => setGlanceEndpoint('http://glance.invalid:9292'),
+    repair: () => setGlanceEndpoint(`http://${controlPlaneName}-glance-api.${controlPlaneNamespace}.svc:9292`),
   },
-  { fault: 'no Pod of Glance', step: 'image', says: /glance/, ...without('glance api', 'deployment/glance-api') },
   {
-    fault: 'Glance may not write to its volume',
+    description: 'no Pod of Glance',
     step: 'image',
-    says: /glance/,
-    plant: async () => chmodSync(await store(), 0o555),
-    mend: async () => chmodSync(await store(), 0o2755),
+    messagePattern: /glance/,
+    ...scaleToZeroFault('glance api', 'deployment/glance-api'),
   },
   {
-    fault: 'no Pod of Neutron',
+    description: 'Glance may not write to its volume',
+    step: 'image',
+    messagePattern: /glance/,
+    inject: async () => chmodSync(await getGlanceImageDir(), 0o555),
+    repair: async () => chmodSync(await getGlanceImageDir(), 0o2755),
+  },
+  {
+    description: 'no Pod of Neutron',
     step: 'network',
-    says: /neutron/,
-    ...without('neutron server', 'deployment/neutron-server'),
+    messagePattern: /neutron/,
+    ...scaleToZeroFault('neutron server', 'deployment/neutron-server'),
   },
   {
-    fault: "OVN's northbound database is gone",
+    description: "OVN's northbound database is gone",
     step: 'network',
-    says: /neutron/,
-    ...without('ovnnetwork nb-db', 'statefulset/ovn-nb-db'),
+    messagePattern: /neutron/,
+    ...scaleToZeroFault('ovnnetwork nb-db', 'statefulset/ovn-nb-db'),
   },
   {
-    fault: 'no conductor of Nova',
+    description: 'no conductor of Nova',
     step: 'server',
-    says: /conductor/,
-    ...without('nova conductor', 'deployment/nova-conductor'),
+    messagePattern: /conductor/,
+    ...scaleToZeroFault('nova conductor', 'deployment/nova-conductor'),
   },
-  { fault: 'no compute', step: 'server', says: /compute/, ...without('nova compute', 'statefulset/nova-compute') },
   {
-    fault: 'no Pod of Placement',
+    description: 'no compute',
     step: 'server',
-    says: /placement/i,
-    ...without('placement api', 'deployment/placement-api'),
+    messagePattern: /compute/,
+    ...scaleToZeroFault('nova compute', 'statefulset/nova-compute'),
   },
-  { fault: 'RabbitMQ is gone', step: 'server', says: /nova/, ...without('rabbitmq server', 'statefulset/rabbitmq') },
-  { fault: 'MariaDB is gone', step: 'token', says: /keystone/, ...without('mariadb server', 'statefulset/mariadb') },
+  {
+    description: 'no Pod of Placement',
+    step: 'server',
+    messagePattern: /placement/i,
+    ...scaleToZeroFault('placement api', 'deployment/placement-api'),
+  },
+  {
+    description: 'RabbitMQ is gone',
+    step: 'server',
+    messagePattern: /nova/,
+    ...scaleToZeroFault('rabbitmq server', 'statefulset/rabbitmq'),
+  },
+  {
+    description: 'MariaDB is gone',
+    step: 'token',
+    messagePattern: /keystone/,
+    ...scaleToZeroFault('mariadb server', 'statefulset/mariadb'),
+  },
 ];
 
-const admin = `${name}-keystone-admin-password`;
-let password: Readonly<Record<string, string>> = {};
+const adminSecretName = `${controlPlaneName}-keystone-admin-password`;
+let originalSecretData: Readonly<Record<string, string>> = {};
 
-function setPassword(data: object): Promise<string> {
-  return kubectl(['patch', 'secret', '-n', cloud, admin, '--type=merge', '-p', JSON.stringify({ data })]);
+function patchAdminSecret(data: object): Promise<string> {
+  return kubectl([
+    'patch',
+    'secret',
+    '-n',
+    controlPlaneNamespace,
+    adminSecretName,
+    '--type=merge',
+    '-p',
+    JSON.stringify({ data }),
+  ]);
 }
 
-function setUrl(url: string): Promise<string[]> {
-  return lines(
+function setGlanceEndpoint(url: string): Promise<string[]> {
+  return runAdminScript(
     `openstack endpoint list --service image --interface internal -f value -c ID | xargs openstack endpoint set --url ${url}`,
   );
 }
 
 /** The folder on this machine that the volume of Glance is. */
-async function store(): Promise<string> {
-  const [claim] = await list(cloud, 'persistentvolumeclaims', '-l', 'app.kubernetes.io/name=glance');
+async function getGlanceImageDir(): Promise<string> {
+  const [claim] = await listObjects(
+    controlPlaneNamespace,
+    'persistentvolumeclaims',
+    '-l',
+    'app.kubernetes.io/name=glance',
+  );
   const { volumeName } = (claim?.['spec'] ?? {}) as { volumeName?: string };
   const path = '-o=jsonpath={.spec.local.path}';
   return join(await kubectl(['get', 'persistentvolume', volumeName ?? '', path]), 'images');
 }
 
-function without(component: string, workload: string): Pick<Fault, 'plant' | 'mend'> {
-  const [kind, id] = workload.split('/');
-  const target = ['-n', cloud, `${kind}/${name}-${id}`];
+function scaleToZeroFault(component: string, workload: string): Pick<VerifyFault, 'inject' | 'repair'> {
+  const [kind, suffix] = workload.split('/');
+  const target = ['-n', controlPlaneNamespace, `${kind}/${controlPlaneName}-${suffix}`];
   return {
-    plant: async () => {
+    inject: async () => {
       await kubectl(['scale', ...target, '--replicas=0']);
-      await until(`no Pod of ${component}`, 60, async () => (await podsOf(component)).length === 0);
+      await waitFor(`no Pod of ${component}`, 60, async () => (await listComponentPods(component)).length === 0);
     },
-    mend: async () => {
+    repair: async () => {
       await kubectl(['scale', ...target, '--replicas=1']);
-      await kubectl(['rollout', 'status', ...target, within(90)]);
+      await kubectl(['rollout', 'status', ...target, kubectlTimeoutFlag(90)]);
     },
   };
 }

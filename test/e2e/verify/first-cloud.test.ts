@@ -1,52 +1,52 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { uninstall } from '../support/cloud.ts';
-import { dump } from '../support/dump.ts';
-import { until } from '../support/kubectl.ts';
-import { commandsUnder, helmInstallation, newReader, type Reader } from '../support/reader.ts';
+import { uninstallOperator } from '../support/cloud.ts';
+import { dumpClusterState } from '../support/dump.ts';
+import { waitFor } from '../support/kubectl.ts';
+import { commandsUnderHeadings, helmInstallCommands, createDocsShell, type DocsShell } from '../support/reader.ts';
 
-let reader: Reader;
+let shell: DocsShell;
 
 beforeAll(async () => {
-  await uninstall();
-  reader = await newReader();
+  await uninstallOperator();
+  shell = await createDocsShell();
 });
-afterAll(() => reader?.leave());
+afterAll(() => shell?.close());
 
 it('the documented commands install, verify, use, diagnose, repair and delete a control plane', async ({
   onTestFailed,
 }) => {
-  onTestFailed(async () => console.log(await dump(['openstack'])), 120_000);
-  const first = 'docs/tutorials/first-control-plane.md';
+  onTestFailed(async () => console.log(await dumpClusterState(['openstack'])), 120_000);
+  const firstTutorial = 'docs/tutorials/first-control-plane.md';
   const commands = [
-    ...helmInstallation(),
-    ...commandsUnder(first, 'Create the control plane', 'Verify the control plane'),
-    ...commandsUnder(
+    ...helmInstallCommands(),
+    ...commandsUnderHeadings(firstTutorial, 'Create the control plane', 'Verify the control plane'),
+    ...commandsUnderHeadings(
       'docs/tutorials/launch-an-instance.md',
       'Set up the OpenStack client (clouds.yaml)',
       'Create an instance',
       'Clean up',
     ),
-    ...commandsUnder('docs/tutorials/diagnose-a-failure.md', 'Diagnose an invalid image'),
-    ...commandsUnder(first, 'Clean up'),
+    ...commandsUnderHeadings('docs/tutorials/diagnose-a-failure.md', 'Diagnose an invalid image'),
+    ...commandsUnderHeadings(firstTutorial, 'Clean up'),
   ];
   const start = Date.now();
-  for (const text of commands) {
-    if (text.includes(' why ')) {
+  for (const command of commands) {
+    if (command.includes(' why ')) {
       // That something is wrong is what it is asked for; and first a Job runs, as the page says.
-      await until(
+      await waitFor(
         'why to name the image',
         60,
-        async () => (await reader.type(text, 1, 2)).includes('keystone:missing'),
+        async () => (await shell.run(command, 1, 2)).includes('keystone:missing'),
         5_000,
       );
       continue;
     }
-    const said = await reader.type(text);
-    console.log(said);
-    if (text.includes(' verify ')) {
-      expect(said).toMatch(/^clean\b/m);
+    const output = await shell.run(command);
+    console.log(output);
+    if (command.includes(' verify ')) {
+      expect(output).toMatch(/^clean\b/m);
       console.log(`verified ${Math.round((Date.now() - start) / 1000)} s after the first line`);
     }
-    if (text.includes(' retained ')) expect(said).toContain('cloud-keystone-admin-password');
+    if (command.includes(' retained ')) expect(output).toContain('cloud-keystone-admin-password');
   }
 });

@@ -1,182 +1,209 @@
-import { get, MERGE, patch, post, put, remove, type Step, type Subject } from '../step.ts';
-import { configMap, core, custom, leases, lease, secret, service, widget } from './paths.ts';
+import { get, MERGE_PATCH, patch, post, put, remove, type ScenarioStep, type ConformanceSuite } from '../step.ts';
+import {
+  configMapObject,
+  coreApiPath,
+  testGroupPath,
+  leasesPath,
+  leaseObject,
+  secretObject,
+  serviceObject,
+  widgetObject,
+} from './paths.ts';
 
-const NAMESPACE = '/api/v1/namespaces/{ns}';
-const gone = (path: string): Step => get(path, { until: { status: 404 } });
-const options = (rest: object): object => ({ apiVersion: 'v1', kind: 'DeleteOptions', ...rest });
+const NAMESPACE_PATH = '/api/v1/namespaces/{ns}';
+const waitUntilDeleted = (path: string): ScenarioStep => get(path, { until: { status: 404 } });
+const deleteOptions = (rest: object): object => ({ apiVersion: 'v1', kind: 'DeleteOptions', ...rest });
 const ownedBy = (name: string, rest: object = {}): object => ({
   ownerReferences: [{ apiVersion: 'v1', kind: 'ConfigMap', name, uid: `{uid:${name}}`, ...rest }],
 });
 
 /** How objects go, with whom, and what holds them. */
-export const deletion: Subject = {
+export const deletionSuite: ConformanceSuite = {
   name: 'deletion',
   scenarios: [
     {
       name: 'preconditions',
       steps: [
-        post(core('configmaps'), configMap('a'), { as: 'a' }),
-        remove(core('configmaps/a'), options({ preconditions: { uid: '00000000-0000-0000-0000-00000000dead' } })),
-        remove(core('configmaps/a'), options({ preconditions: { resourceVersion: '1' } })),
-        remove(core('configmaps/a'), options({ preconditions: { uid: '{uid:a}', resourceVersion: '1' } })),
-        remove(core('configmaps/a'), options({ preconditions: { uid: '{uid:a}', resourceVersion: '{rv:a}' } })),
-        remove(core('configmaps/a'), options({ preconditions: { uid: '{uid:a}' } })),
-        post(custom('widgets'), widget('a'), { as: 'w' }),
-        remove(custom('widgets/a'), options({ preconditions: { uid: '00000000-0000-0000-0000-00000000dead' } })),
-        remove(custom('widgets/a'), options({ preconditions: { uid: '{uid:w}' } })),
+        post(coreApiPath('configmaps'), configMapObject('a'), { as: 'a' }),
+        remove(
+          coreApiPath('configmaps/a'),
+          deleteOptions({ preconditions: { uid: '00000000-0000-0000-0000-00000000dead' } }),
+        ),
+        remove(coreApiPath('configmaps/a'), deleteOptions({ preconditions: { resourceVersion: '1' } })),
+        remove(coreApiPath('configmaps/a'), deleteOptions({ preconditions: { uid: '{uid:a}', resourceVersion: '1' } })),
+        remove(
+          coreApiPath('configmaps/a'),
+          deleteOptions({ preconditions: { uid: '{uid:a}', resourceVersion: '{rv:a}' } }),
+        ),
+        remove(coreApiPath('configmaps/a'), deleteOptions({ preconditions: { uid: '{uid:a}' } })),
+        post(testGroupPath('widgets'), widgetObject('a'), { as: 'w' }),
+        remove(
+          testGroupPath('widgets/a'),
+          deleteOptions({ preconditions: { uid: '00000000-0000-0000-0000-00000000dead' } }),
+        ),
+        remove(testGroupPath('widgets/a'), deleteOptions({ preconditions: { uid: '{uid:w}' } })),
       ],
     },
     {
       name: 'what a delete may say',
       steps: [
-        post(core('configmaps'), configMap('a')),
-        remove(core('configmaps/a'), options({ propagationPolicy: 'Sideways' })),
-        remove(core('configmaps/a'), options({ propagationPolicy: 'Orphan', orphanDependents: true })),
-        remove(core('configmaps/a'), options({ gracePeriodSeconds: -5, dryRun: ['Some'] })),
-        remove(core('configmaps/a'), '{'),
-        remove(core('configmaps/a'), configMap('a')),
-        remove(core('configmaps/a'), options({ dryRun: ['All'] })),
-        remove(core('configmaps/a?propagationPolicy=Background&gracePeriodSeconds=0')),
-        remove(custom('widgets/none'), options({})),
+        post(coreApiPath('configmaps'), configMapObject('a')),
+        remove(coreApiPath('configmaps/a'), deleteOptions({ propagationPolicy: 'Sideways' })),
+        remove(coreApiPath('configmaps/a'), deleteOptions({ propagationPolicy: 'Orphan', orphanDependents: true })),
+        remove(coreApiPath('configmaps/a'), deleteOptions({ gracePeriodSeconds: -5, dryRun: ['Some'] })),
+        remove(coreApiPath('configmaps/a'), '{'),
+        remove(coreApiPath('configmaps/a'), configMapObject('a')),
+        remove(coreApiPath('configmaps/a'), deleteOptions({ dryRun: ['All'] })),
+        remove(coreApiPath('configmaps/a?propagationPolicy=Background&gracePeriodSeconds=0')),
+        remove(testGroupPath('widgets/none'), deleteOptions({})),
       ],
     },
     {
       name: 'a finalizer holds it',
       steps: [
-        post(core('configmaps'), configMap('a', { metadata: { finalizers: ['example.com/f'] } }), { as: 'a' }),
-        remove(core('configmaps/a')),
-        remove(core('configmaps/a')),
-        get(core('configmaps/a')),
-        post(core('configmaps'), configMap('a')),
-        patch(MERGE, core('configmaps/a'), { data: { still: 'writable' } }),
-        patch(MERGE, core('configmaps/a'), { metadata: { finalizers: ['example.com/f', 'example.com/g'] } }),
-        patch(MERGE, core('configmaps/a'), { metadata: { deletionTimestamp: null } }),
-        patch(MERGE, core('configmaps/a'), { metadata: { finalizers: [] } }),
-        get(core('configmaps/a')),
+        post(coreApiPath('configmaps'), configMapObject('a', { metadata: { finalizers: ['example.com/f'] } }), {
+          as: 'a',
+        }),
+        remove(coreApiPath('configmaps/a')),
+        remove(coreApiPath('configmaps/a')),
+        get(coreApiPath('configmaps/a')),
+        post(coreApiPath('configmaps'), configMapObject('a')),
+        patch(MERGE_PATCH, coreApiPath('configmaps/a'), { data: { still: 'writable' } }),
+        patch(MERGE_PATCH, coreApiPath('configmaps/a'), {
+          metadata: { finalizers: ['example.com/f', 'example.com/g'] },
+        }),
+        patch(MERGE_PATCH, coreApiPath('configmaps/a'), { metadata: { deletionTimestamp: null } }),
+        patch(MERGE_PATCH, coreApiPath('configmaps/a'), { metadata: { finalizers: [] } }),
+        get(coreApiPath('configmaps/a')),
       ],
     },
     {
       name: 'a custom resource with a finalizer',
       steps: [
-        post(custom('widgets'), widget('a', { metadata: { finalizers: ['example.com/f'] } })),
-        remove(custom('widgets/a'), options({ propagationPolicy: 'Background' })),
-        patch(MERGE, custom('widgets/a'), { spec: { size: 5 } }),
-        patch(MERGE, custom('widgets/a/status'), { status: { ready: 1 } }),
-        patch(MERGE, custom('widgets/a'), { metadata: { finalizers: ['example.com/g'] } }),
-        patch(MERGE, custom('widgets/a'), { metadata: { finalizers: null } }),
-        patch(MERGE, custom('widgets/a'), { metadata: { finalizers: null } }),
+        post(testGroupPath('widgets'), widgetObject('a', { metadata: { finalizers: ['example.com/f'] } })),
+        remove(testGroupPath('widgets/a'), deleteOptions({ propagationPolicy: 'Background' })),
+        patch(MERGE_PATCH, testGroupPath('widgets/a'), { spec: { size: 5 } }),
+        patch(MERGE_PATCH, testGroupPath('widgets/a/status'), { status: { ready: 1 } }),
+        patch(MERGE_PATCH, testGroupPath('widgets/a'), { metadata: { finalizers: ['example.com/g'] } }),
+        patch(MERGE_PATCH, testGroupPath('widgets/a'), { metadata: { finalizers: null } }),
+        patch(MERGE_PATCH, testGroupPath('widgets/a'), { metadata: { finalizers: null } }),
       ],
     },
     {
       name: 'an update may not delete, nor bring back',
       steps: [
         post(
-          core('configmaps'),
-          configMap('a', { metadata: { deletionTimestamp: '2020-01-01T00:00:00Z', finalizers: ['example.com/f'] } }),
+          coreApiPath('configmaps'),
+          configMapObject('a', {
+            metadata: { deletionTimestamp: '2020-01-01T00:00:00Z', finalizers: ['example.com/f'] },
+          }),
           { as: 'a' },
         ),
-        patch(MERGE, core('configmaps/a'), { metadata: { deletionTimestamp: '2020-01-01T00:00:00Z' } }),
-        patch(MERGE, core('configmaps/a'), {
+        patch(MERGE_PATCH, coreApiPath('configmaps/a'), { metadata: { deletionTimestamp: '2020-01-01T00:00:00Z' } }),
+        patch(MERGE_PATCH, coreApiPath('configmaps/a'), {
           metadata: { generation: 7, creationTimestamp: '2020-01-01T00:00:00Z', selfLink: 'x' },
         }),
-        remove(core('configmaps/a'), options({ preconditions: { uid: '{uid:a}' } })),
-        patch(MERGE, core('configmaps/a'), { metadata: { finalizers: null } }),
+        remove(coreApiPath('configmaps/a'), deleteOptions({ preconditions: { uid: '{uid:a}' } })),
+        patch(MERGE_PATCH, coreApiPath('configmaps/a'), { metadata: { finalizers: null } }),
       ],
     },
     {
       name: 'generated names',
       steps: [
         post(
-          core('configmaps'),
+          coreApiPath('configmaps'),
           { apiVersion: 'v1', kind: 'ConfigMap', metadata: { generateName: 'made-' } },
           { as: 'm' },
         ),
-        get(core('configmaps/{name:m}')),
-        post(core('configmaps'), {
+        get(coreApiPath('configmaps/{name:m}')),
+        post(coreApiPath('configmaps'), {
           apiVersion: 'v1',
           kind: 'ConfigMap',
           metadata: { generateName: 'made-', name: 'named' },
         }),
         post(
-          custom('widgets'),
+          testGroupPath('widgets'),
           { apiVersion: 'contract.example.com/v1', kind: 'Widget', metadata: { generateName: 'made-' } },
           { as: 'w' },
         ),
-        remove(core('configmaps/{name:m}')),
-        remove(custom('widgets/{name:w}')),
+        remove(coreApiPath('configmaps/{name:m}')),
+        remove(testGroupPath('widgets/{name:w}')),
       ],
     },
     {
       name: 'a collection is deleted',
       steps: [
-        post(leases(), lease('a', { metadata: { labels: { x: '1' } } })),
-        post(leases(), lease('b', { metadata: { labels: { x: '1' }, finalizers: ['example.com/f'] } })),
-        post(leases(), lease('c', { metadata: { labels: { x: '2' } } })),
-        remove(leases('?labelSelector=x=1&dryRun=All')),
-        remove(leases('?labelSelector=x=1')),
-        get(leases('?labelSelector=x=1')),
-        remove(leases('?fieldSelector=metadata.name=c'), options({ propagationPolicy: 'Background' })),
-        patch(MERGE, leases('/b'), { metadata: { finalizers: null } }),
-        remove(leases()),
-        post(custom('widgets'), widget('a', { metadata: { labels: { x: '1' } } })),
-        remove(custom('widgets?labelSelector=x')),
+        post(leasesPath(), leaseObject('a', { metadata: { labels: { x: '1' } } })),
+        post(leasesPath(), leaseObject('b', { metadata: { labels: { x: '1' }, finalizers: ['example.com/f'] } })),
+        post(leasesPath(), leaseObject('c', { metadata: { labels: { x: '2' } } })),
+        remove(leasesPath('?labelSelector=x=1&dryRun=All')),
+        remove(leasesPath('?labelSelector=x=1')),
+        get(leasesPath('?labelSelector=x=1')),
+        remove(leasesPath('?fieldSelector=metadata.name=c'), deleteOptions({ propagationPolicy: 'Background' })),
+        patch(MERGE_PATCH, leasesPath('/b'), { metadata: { finalizers: null } }),
+        remove(leasesPath()),
+        post(testGroupPath('widgets'), widgetObject('a', { metadata: { labels: { x: '1' } } })),
+        remove(testGroupPath('widgets?labelSelector=x')),
       ],
     },
     {
       name: 'in the background what is owned goes after its owner',
       steps: [
-        post(core('configmaps'), configMap('one'), { as: 'one' }),
-        post(core('secrets'), secret('child', { metadata: ownedBy('one') })),
-        post(core('secrets'), secret('held', { metadata: { ...ownedBy('one'), finalizers: ['example.com/f'] } })),
-        remove(core('configmaps/one'), options({ propagationPolicy: 'Background' })),
-        get(core('configmaps/one')),
-        gone(core('secrets/child')),
-        get(core('secrets/held'), { until: { at: ['metadata', 'deletionGracePeriodSeconds'], is: 0 } }),
-        patch(MERGE, core('secrets/held'), { metadata: { finalizers: null } }),
-        gone(core('secrets/held')),
+        post(coreApiPath('configmaps'), configMapObject('one'), { as: 'one' }),
+        post(coreApiPath('secrets'), secretObject('child', { metadata: ownedBy('one') })),
+        post(
+          coreApiPath('secrets'),
+          secretObject('held', { metadata: { ...ownedBy('one'), finalizers: ['example.com/f'] } }),
+        ),
+        remove(coreApiPath('configmaps/one'), deleteOptions({ propagationPolicy: 'Background' })),
+        get(coreApiPath('configmaps/one')),
+        waitUntilDeleted(coreApiPath('secrets/child')),
+        get(coreApiPath('secrets/held'), { until: { at: ['metadata', 'deletionGracePeriodSeconds'], is: 0 } }),
+        patch(MERGE_PATCH, coreApiPath('secrets/held'), { metadata: { finalizers: null } }),
+        waitUntilDeleted(coreApiPath('secrets/held')),
       ],
     },
     {
       name: 'in the foreground an owner waits for those that block it',
       steps: [
-        post(core('configmaps'), configMap('one'), { as: 'one' }),
+        post(coreApiPath('configmaps'), configMapObject('one'), { as: 'one' }),
         post(
-          core('secrets'),
-          secret('blocks', {
+          coreApiPath('secrets'),
+          secretObject('blocks', {
             metadata: {
               ...ownedBy('one', { blockOwnerDeletion: true, controller: true }),
               finalizers: ['example.com/f'],
             },
           }),
         ),
-        post(core('secrets'), secret('free', { metadata: ownedBy('one') })),
-        remove(core('configmaps/one'), options({ propagationPolicy: 'Foreground' })),
-        get(core('secrets/blocks'), { until: { at: ['metadata', 'deletionGracePeriodSeconds'], is: 0 } }),
-        get(core('configmaps/one')),
-        patch(MERGE, core('secrets/blocks'), { metadata: { finalizers: null } }),
-        gone(core('secrets/blocks')),
-        gone(core('configmaps/one')),
-        gone(core('secrets/free')),
+        post(coreApiPath('secrets'), secretObject('free', { metadata: ownedBy('one') })),
+        remove(coreApiPath('configmaps/one'), deleteOptions({ propagationPolicy: 'Foreground' })),
+        get(coreApiPath('secrets/blocks'), { until: { at: ['metadata', 'deletionGracePeriodSeconds'], is: 0 } }),
+        get(coreApiPath('configmaps/one')),
+        patch(MERGE_PATCH, coreApiPath('secrets/blocks'), { metadata: { finalizers: null } }),
+        waitUntilDeleted(coreApiPath('secrets/blocks')),
+        waitUntilDeleted(coreApiPath('configmaps/one')),
+        waitUntilDeleted(coreApiPath('secrets/free')),
       ],
     },
     {
       name: 'orphans stay without their owner',
       steps: [
-        post(core('configmaps'), configMap('one'), { as: 'one' }),
-        post(core('secrets'), secret('child', { metadata: ownedBy('one') })),
+        post(coreApiPath('configmaps'), configMapObject('one'), { as: 'one' }),
+        post(coreApiPath('secrets'), secretObject('child', { metadata: ownedBy('one') })),
         // The collector has to know of the child first.
-        get(core('secrets/child'), { until: { status: 200 } }),
-        remove(core('configmaps/one'), options({ propagationPolicy: 'Orphan' })),
-        gone(core('configmaps/one')),
-        get(core('secrets/child'), { until: { at: ['metadata', 'ownerReferences'], is: undefined } }),
+        get(coreApiPath('secrets/child'), { until: { status: 200 } }),
+        remove(coreApiPath('configmaps/one'), deleteOptions({ propagationPolicy: 'Orphan' })),
+        waitUntilDeleted(coreApiPath('configmaps/one')),
+        get(coreApiPath('secrets/child'), { until: { at: ['metadata', 'ownerReferences'], is: undefined } }),
       ],
     },
     {
       name: 'an owner that never was takes its dependent along',
       steps: [
         post(
-          core('secrets'),
-          secret('child', {
+          coreApiPath('secrets'),
+          secretObject('child', {
             metadata: {
               ownerReferences: [
                 { apiVersion: 'v1', kind: 'ConfigMap', name: 'none', uid: '00000000-0000-0000-0000-00000000dead' },
@@ -184,12 +211,12 @@ export const deletion: Subject = {
             },
           }),
         ),
-        gone(core('secrets/child')),
-        post(core('configmaps'), configMap('one'), { as: 'one' }),
-        post(core('configmaps'), configMap('two'), { as: 'two' }),
+        waitUntilDeleted(coreApiPath('secrets/child')),
+        post(coreApiPath('configmaps'), configMapObject('one'), { as: 'one' }),
+        post(coreApiPath('configmaps'), configMapObject('two'), { as: 'two' }),
         post(
-          core('secrets'),
-          secret('shared', {
+          coreApiPath('secrets'),
+          secretObject('shared', {
             metadata: {
               ownerReferences: [
                 { apiVersion: 'v1', kind: 'ConfigMap', name: 'one', uid: '{uid:one}' },
@@ -198,18 +225,18 @@ export const deletion: Subject = {
             },
           }),
         ),
-        remove(core('configmaps/one')),
-        get(core('secrets/shared'), { until: { at: ['metadata', 'ownerReferences', 1], is: undefined } }),
-        remove(core('configmaps/two')),
-        gone(core('secrets/shared')),
+        remove(coreApiPath('configmaps/one')),
+        get(coreApiPath('secrets/shared'), { until: { at: ['metadata', 'ownerReferences', 1], is: undefined } }),
+        remove(coreApiPath('configmaps/two')),
+        waitUntilDeleted(coreApiPath('secrets/shared')),
       ],
     },
     {
       name: 'two controllers cannot be',
       steps: [
         post(
-          core('secrets'),
-          secret('x', {
+          coreApiPath('secrets'),
+          secretObject('x', {
             metadata: {
               ownerReferences: [
                 { apiVersion: 'v1', kind: 'ConfigMap', name: 'a', uid: 'u1', controller: true },
@@ -219,31 +246,31 @@ export const deletion: Subject = {
           }),
         ),
         post(
-          core('secrets'),
-          secret('x', { metadata: { ownerReferences: [{ apiVersion: '', kind: '', name: '', uid: '' }] } }),
+          coreApiPath('secrets'),
+          secretObject('x', { metadata: { ownerReferences: [{ apiVersion: '', kind: '', name: '', uid: '' }] } }),
         ),
       ],
     },
     {
       name: 'a namespace goes with all it holds',
       steps: [
-        get(NAMESPACE),
-        post(core('configmaps'), configMap('a')),
-        post(core('services'), service('s', { spec: { clusterIP: 'None', ports: [{ port: 1 }] } })),
-        post(custom('widgets'), widget('held', { metadata: { finalizers: ['example.com/f'] } })),
-        remove(NAMESPACE),
-        get(NAMESPACE, {
+        get(NAMESPACE_PATH),
+        post(coreApiPath('configmaps'), configMapObject('a')),
+        post(coreApiPath('services'), serviceObject('s', { spec: { clusterIP: 'None', ports: [{ port: 1 }] } })),
+        post(testGroupPath('widgets'), widgetObject('held', { metadata: { finalizers: ['example.com/f'] } })),
+        remove(NAMESPACE_PATH),
+        get(NAMESPACE_PATH, {
           until: { at: ['status', 'phase'], is: 'Terminating' },
-          view: { name: 'the phase', of: (body: { status: { phase: string } }) => body.status.phase },
+          projection: { name: 'the phase', select: (body: { status: { phase: string } }) => body.status.phase },
         }),
-        post(core('configmaps'), configMap('late')),
-        post(custom('widgets'), widget('late')),
-        put(core('configmaps/late'), configMap('late')),
-        gone(core('configmaps/a')),
-        get(custom('widgets/held'), { until: { at: ['metadata', 'deletionGracePeriodSeconds'], is: 0 } }),
-        patch(MERGE, custom('widgets/held'), { metadata: { finalizers: null } }),
-        gone(NAMESPACE),
-        post(core('configmaps'), configMap('later')),
+        post(coreApiPath('configmaps'), configMapObject('late')),
+        post(testGroupPath('widgets'), widgetObject('late')),
+        put(coreApiPath('configmaps/late'), configMapObject('late')),
+        waitUntilDeleted(coreApiPath('configmaps/a')),
+        get(testGroupPath('widgets/held'), { until: { at: ['metadata', 'deletionGracePeriodSeconds'], is: 0 } }),
+        patch(MERGE_PATCH, testGroupPath('widgets/held'), { metadata: { finalizers: null } }),
+        waitUntilDeleted(NAMESPACE_PATH),
+        post(coreApiPath('configmaps'), configMapObject('later')),
       ],
     },
   ],

@@ -1,54 +1,65 @@
-import { type Call, get, MERGE, patch, post, type Subject, type View } from '../step.ts';
-import { apps, configMap, core, deployment, objectOf } from './paths.ts';
+import {
+  type RequestStep,
+  get,
+  MERGE_PATCH,
+  patch,
+  post,
+  type ConformanceSuite,
+  type ResponseProjection,
+} from '../step.ts';
+import { appsApiPath, configMapObject, coreApiPath, deploymentObject, buildKubeObject } from './paths.ts';
 
-const budgets = (rest = ''): string => `/apis/policy/v1/namespaces/{ns}/poddisruptionbudgets${rest}`;
+const pdbPath = (rest = ''): string => `/apis/policy/v1/namespaces/{ns}/poddisruptionbudgets${rest}`;
 /** Of the Pods with the label app, unless `spec` has another selector. */
-const budget = (name: string, spec: object, app = 'x'): object =>
-  objectOf('policy/v1', 'PodDisruptionBudget', name, { spec: { selector: { matchLabels: { app } }, ...spec } });
+const pdb = (name: string, spec: object, app = 'x'): object =>
+  buildKubeObject('policy/v1', 'PodDisruptionBudget', name, { spec: { selector: { matchLabels: { app } }, ...spec } });
 const pod = (name: string, annotations: object = {}, spec: object = {}, metadata: object = {}): object =>
-  objectOf('v1', 'Pod', name, {
+  buildKubeObject('v1', 'Pod', name, {
     metadata: { labels: { app: 'x' }, annotations, ...metadata },
     spec: { containers: [{ name: 'main', image: 'i:1' }], ...spec },
   });
-const evict = (name: string, deleteOptions?: object, query = ''): Call =>
-  post(core(`pods/${name}/eviction${query}`), objectOf('policy/v1', 'Eviction', name, { deleteOptions }));
+const evict = (name: string, deleteOptions?: object, query = ''): RequestStep =>
+  post(coreApiPath(`pods/${name}/eviction${query}`), buildKubeObject('policy/v1', 'Eviction', name, { deleteOptions }));
 
-const failed = { at: ['status', 'conditions', 0, 'reason'], is: 'SyncFailed' };
+const syncFailed = { at: ['status', 'conditions', 0, 'reason'], is: 'SyncFailed' };
 /** It waits for a node for ever. */
-const nowhere = { nodeSelector: { nothing: 'has-this' } };
+const unschedulable = { nodeSelector: { nothing: 'has-this' } };
 
-const nothing: View = { name: 'that it is done', of: () => undefined };
-const status: View = { name: 'the status', of: (object: { status: object }) => object.status };
-const target: View = {
+const ignoreBody: ResponseProjection = { name: 'that it is done', select: () => undefined };
+const statusOnly: ResponseProjection = {
+  name: 'the status',
+  select: (object: { statusOnly: object }) => object.statusOnly,
+};
+const disruptionTarget: ResponseProjection = {
   name: 'why it goes',
-  of: ({ metadata, status }: Going) => [
+  select: ({ metadata, status }: EvictedPod) => [
     metadata.deletionTimestamp,
     status.conditions.find(({ type }) => type === 'DisruptionTarget')?.message,
   ],
 };
 /** What a budget says once so many of its Pods are healthy. */
-const healthy = (name: string, count: number): Call =>
-  get(budgets(`/${name}`), { until: { at: ['status', 'currentHealthy'], is: count }, view: status });
+const waitForHealthyPods = (name: string, count: number): RequestStep =>
+  get(pdbPath(`/${name}`), { until: { at: ['status', 'currentHealthy'], is: count }, projection: statusOnly });
 
 /** How Pods are evicted, and what budgets have to say about it. */
-export const evictions: Subject = {
+export const evictionSuite: ConformanceSuite = {
   name: 'evictions',
   scenarios: [
     {
       name: 'discovery tells of them',
       steps: [
         get('/api/v1', {
-          view: {
+          projection: {
             name: 'pods/eviction',
-            of: ({ resources }: { resources: { name: string }[] }) =>
+            select: ({ resources }: { resources: { name: string }[] }) =>
               resources.find(({ name }) => name === 'pods/eviction'),
           },
         }),
         get('/api', {
           headers: { Accept: 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList' },
-          view: {
+          projection: {
             name: 'pods/eviction',
-            of: ({ items }: { items: Discovered[] }) =>
+            select: ({ items }: { items: DiscoveryGroup[] }) =>
               items[0]?.versions[0]?.resources
                 .find(({ resource }) => resource === 'pods')
                 ?.subresources.find(({ subresource }) => subresource === 'eviction'),
@@ -59,125 +70,152 @@ export const evictions: Subject = {
     {
       name: 'a budget lets one go, and no more',
       steps: [
-        post(budgets(), budget('x', { minAvailable: 1 })),
-        post(core('pods'), pod('a'), { view: nothing }),
-        post(core('pods'), pod('b'), { view: nothing }),
-        healthy('x', 2),
-        get(budgets('?includeObject=None'), { headers: { Accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' } }),
+        post(pdbPath(), pdb('x', { minAvailable: 1 })),
+        post(coreApiPath('pods'), pod('a'), { projection: ignoreBody }),
+        post(coreApiPath('pods'), pod('b'), { projection: ignoreBody }),
+        waitForHealthyPods('x', 2),
+        get(pdbPath('?includeObject=None'), { headers: { Accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' } }),
         evict('a', undefined, '?dryRun=All'),
         evict('a', { dryRun: ['All'] }),
         evict('a', {}),
-        get(core('pods/a'), { until: { status: 404 } }),
-        get(budgets('/x'), { until: { at: ['status', 'expectedPods'], is: 1 }, view: status }),
+        get(coreApiPath('pods/a'), { until: { status: 404 } }),
+        get(pdbPath('/x'), { until: { at: ['status', 'expectedPods'], is: 1 }, projection: statusOnly }),
         evict('b'),
         evict('b', undefined, '?dryRun=All'),
-        post(budgets(), budget('y', { maxUnavailable: 1 })),
+        post(pdbPath(), pdb('y', { maxUnavailable: 1 })),
         evict('b'),
       ],
     },
     {
       name: 'shares are of what a workload is to have',
       steps: [
-        post(apps('deployments'), deployment('x', [{ name: 'main', image: 'i:1' }], { replicas: 3 }), {
-          view: nothing,
+        post(appsApiPath('deployments'), deploymentObject('x', [{ name: 'main', image: 'i:1' }], { replicas: 3 }), {
+          projection: ignoreBody,
         }),
-        get(apps('deployments/x'), { until: { at: ['status', 'availableReplicas'], is: 3 }, view: nothing }),
-        post(budgets(), budget('most', { maxUnavailable: '50%' }), { view: nothing }),
-        post(budgets(), budget('least', { minAvailable: '50%' }), { view: nothing }),
-        post(budgets(), budget('all', { maxUnavailable: 5 }), { view: nothing }),
-        post(budgets(), budget('none', {}), { view: nothing }),
-        ...['most', 'least', 'all', 'none'].map((name) => healthy(name, 3)),
+        get(appsApiPath('deployments/x'), {
+          until: { at: ['status', 'availableReplicas'], is: 3 },
+          projection: ignoreBody,
+        }),
+        post(pdbPath(), pdb('most', { maxUnavailable: '50%' }), { projection: ignoreBody }),
+        post(pdbPath(), pdb('least', { minAvailable: '50%' }), { projection: ignoreBody }),
+        post(pdbPath(), pdb('all', { maxUnavailable: 5 }), { projection: ignoreBody }),
+        post(pdbPath(), pdb('none', {}), { projection: ignoreBody }),
+        ...['most', 'least', 'all', 'none'].map((name) => waitForHealthyPods(name, 3)),
       ],
     },
     {
       name: 'of what has no number nobody knows how many may go',
       steps: [
-        post(core('configmaps'), configMap('owner'), { as: 'owner', view: nothing }),
-        post(core('pods'), pod('a', {}, {}, { ownerReferences: [controller('owner')] }), { view: nothing }),
-        get(core('pods/a'), { until: { at: ['status', 'phase'], is: 'Running' }, view: nothing }),
-        post(budgets(), budget('x', { maxUnavailable: 1 }), { view: nothing }),
-        get(budgets('/x'), { until: failed, view: status }),
-        evict('a'),
-        post(budgets(), budget('y', { maxUnavailable: 1 }, 'y'), { view: nothing }),
-        get(budgets('/y'), { until: { at: ['status', 'observedGeneration'], is: 1 }, view: nothing }),
-        post(core('pods'), pod('b', {}, {}, { labels: { app: 'y' }, ownerReferences: [controller('owner')] }), {
-          view: nothing,
+        post(coreApiPath('configmaps'), configMapObject('owner'), { as: 'owner', projection: ignoreBody }),
+        post(coreApiPath('pods'), pod('a', {}, {}, { ownerReferences: [controllerReference('owner')] }), {
+          projection: ignoreBody,
         }),
-        get(core('pods/b'), { until: { at: ['status', 'phase'], is: 'Running' }, view: nothing }),
-        get(budgets('/y'), { until: failed, view: status }),
+        get(coreApiPath('pods/a'), { until: { at: ['status', 'phase'], is: 'Running' }, projection: ignoreBody }),
+        post(pdbPath(), pdb('x', { maxUnavailable: 1 }), { projection: ignoreBody }),
+        get(pdbPath('/x'), { until: syncFailed, projection: statusOnly }),
+        evict('a'),
+        post(pdbPath(), pdb('y', { maxUnavailable: 1 }, 'y'), { projection: ignoreBody }),
+        get(pdbPath('/y'), { until: { at: ['status', 'observedGeneration'], is: 1 }, projection: ignoreBody }),
+        post(
+          coreApiPath('pods'),
+          pod('b', {}, {}, { labels: { app: 'y' }, ownerReferences: [controllerReference('owner')] }),
+          {
+            projection: ignoreBody,
+          },
+        ),
+        get(coreApiPath('pods/b'), { until: { at: ['status', 'phase'], is: 'Running' }, projection: ignoreBody }),
+        get(pdbPath('/y'), { until: syncFailed, projection: statusOnly }),
         evict('b'),
-        post(core('pods'), pod('c', {}, {}, { labels: { app: 'z' } }), { view: nothing }),
-        get(core('pods/c'), { until: { at: ['status', 'phase'], is: 'Running' }, view: nothing }),
-        post(budgets(), budget('z', { maxUnavailable: 1 }, 'z'), { view: nothing }),
-        healthy('z', 1),
+        post(coreApiPath('pods'), pod('c', {}, {}, { labels: { app: 'z' } }), { projection: ignoreBody }),
+        get(coreApiPath('pods/c'), { until: { at: ['status', 'phase'], is: 'Running' }, projection: ignoreBody }),
+        post(pdbPath(), pdb('z', { maxUnavailable: 1 }, 'z'), { projection: ignoreBody }),
+        waitForHealthyPods('z', 1),
         evict('c'),
       ],
     },
     {
       name: 'Pods that are not ready',
       steps: [
-        post(core('pods'), pod('good'), { view: nothing }),
-        post(core('pods'), pod('bad', { 'sim/never-ready': 'true' }), { view: nothing }),
-        post(core('pods'), pod('worse', { 'sim/never-ready': 'true' }), { view: nothing }),
+        post(coreApiPath('pods'), pod('good'), { projection: ignoreBody }),
+        post(coreApiPath('pods'), pod('bad', { 'sim/never-ready': 'true' }), { projection: ignoreBody }),
+        post(coreApiPath('pods'), pod('worse', { 'sim/never-ready': 'true' }), { projection: ignoreBody }),
         ...['bad', 'worse'].map((name) =>
-          get(core(`pods/${name}`), { until: { at: ['status', 'phase'], is: 'Running' }, view: nothing }),
+          get(coreApiPath(`pods/${name}`), {
+            until: { at: ['status', 'phase'], is: 'Running' },
+            projection: ignoreBody,
+          }),
         ),
-        post(budgets(), budget('x', { minAvailable: 1 }), { view: nothing }),
-        healthy('x', 1),
+        post(pdbPath(), pdb('x', { minAvailable: 1 }), { projection: ignoreBody }),
+        waitForHealthyPods('x', 1),
         evict('good'),
         evict('bad'),
-        patch(MERGE, budgets('/x'), { spec: { minAvailable: 2 } }, { view: nothing }),
-        get(budgets('/x'), { until: { at: ['status', 'observedGeneration'], is: 2 }, view: nothing }),
+        patch(MERGE_PATCH, pdbPath('/x'), { spec: { minAvailable: 2 } }, { projection: ignoreBody }),
+        get(pdbPath('/x'), { until: { at: ['status', 'observedGeneration'], is: 2 }, projection: ignoreBody }),
         evict('worse'),
-        patch(MERGE, budgets('/x'), { spec: { unhealthyPodEvictionPolicy: 'AlwaysAllow' } }, { view: nothing }),
+        patch(
+          MERGE_PATCH,
+          pdbPath('/x'),
+          { spec: { unhealthyPodEvictionPolicy: 'AlwaysAllow' } },
+          { projection: ignoreBody },
+        ),
         evict('worse'),
       ],
     },
     {
       name: 'Pods that have not begun, are over, or go already',
       steps: [
-        post(budgets(), budget('all', { minAvailable: 9, selector: {} }), { view: nothing }),
-        post(budgets(), budget('none', { minAvailable: 9, selector: null }), { view: nothing }),
-        post(core('pods'), pod('a', {}, nowhere, { finalizers: ['example.com/f'] }), { view: nothing }),
-        post(core('pods'), pod('b', {}, nowhere), { view: nothing }),
-        get(budgets('/all'), { until: { at: ['status', 'expectedPods'], is: 2 }, view: status }),
-        get(budgets('/none'), { until: { at: ['status', 'observedGeneration'], is: 1 }, view: status }),
+        post(pdbPath(), pdb('all', { minAvailable: 9, selector: {} }), { projection: ignoreBody }),
+        post(pdbPath(), pdb('none', { minAvailable: 9, selector: null }), { projection: ignoreBody }),
+        post(coreApiPath('pods'), pod('a', {}, unschedulable, { finalizers: ['example.com/f'] }), {
+          projection: ignoreBody,
+        }),
+        post(coreApiPath('pods'), pod('b', {}, unschedulable), { projection: ignoreBody }),
+        get(pdbPath('/all'), { until: { at: ['status', 'expectedPods'], is: 2 }, projection: statusOnly }),
+        get(pdbPath('/none'), { until: { at: ['status', 'observedGeneration'], is: 1 }, projection: statusOnly }),
         evict('a'),
-        get(core('pods/a'), { view: target }),
+        get(coreApiPath('pods/a'), { projection: disruptionTarget }),
         evict('a'),
-        patch(MERGE, core('pods/a'), { metadata: { finalizers: null } }, { view: nothing }),
-        patch(MERGE, core('pods/b/status'), { status: { phase: 'Succeeded' } }, { view: nothing }),
+        patch(MERGE_PATCH, coreApiPath('pods/a'), { metadata: { finalizers: null } }, { projection: ignoreBody }),
+        patch(
+          MERGE_PATCH,
+          coreApiPath('pods/b/status'),
+          { status: { phase: 'Succeeded' } },
+          { projection: ignoreBody },
+        ),
         evict('b'),
-        get(core('pods/b'), { until: { status: 404 } }),
+        get(coreApiPath('pods/b'), { until: { status: 404 } }),
       ],
     },
     {
       name: 'what is no eviction',
       steps: [
-        post(core('pods'), pod('a', {}, nowhere), { view: nothing }),
+        post(coreApiPath('pods'), pod('a', {}, unschedulable), { projection: ignoreBody }),
         evict('nobody'),
-        post(core('pods/a/eviction'), objectOf('policy/v1', 'Eviction', 'b')),
-        post(core('pods/a/eviction'), objectOf('policy/v1', 'Eviction', 'a', { metadata: { namespace: 'other' } })),
-        post(core('pods/a/eviction'), pod('a')),
+        post(coreApiPath('pods/a/eviction'), buildKubeObject('policy/v1', 'Eviction', 'b')),
+        post(
+          coreApiPath('pods/a/eviction'),
+          buildKubeObject('policy/v1', 'Eviction', 'a', { metadata: { namespace: 'other' } }),
+        ),
+        post(coreApiPath('pods/a/eviction'), pod('a')),
         evict('a', { preconditions: { uid: '00000000-0000-0000-0000-00000000dead' } }),
         evict('a', { dryRun: ['Some'] }),
-        get(core('pods/a/eviction')),
+        get(coreApiPath('pods/a/eviction')),
       ],
     },
   ],
 };
 
-interface Going {
+interface EvictedPod {
   readonly metadata: { readonly deletionTimestamp?: string };
   readonly status: { readonly conditions: { readonly type: string; readonly message?: string }[] };
 }
 
-interface Discovered {
+interface DiscoveryGroup {
   readonly versions: {
     readonly resources: { readonly resource: string; readonly subresources: { readonly subresource: string }[] }[];
   }[];
 }
 
-function controller(name: string): object {
+function controllerReference(name: string): object {
   return { apiVersion: 'v1', kind: 'ConfigMap', name, uid: `{uid:${name}}`, controller: true };
 }

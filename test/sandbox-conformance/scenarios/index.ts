@@ -1,26 +1,26 @@
-import type { Subject } from '../step.ts';
-import { applying } from './apply.ts';
-import { basics } from './basics.ts';
-import { controllers } from './controllers.ts';
-import { deletion } from './deletion.ts';
-import { evictions } from './evictions.ts';
-import { kubectl } from './kubectl.ts';
-import { lists } from './lists.ts';
-import { networks } from './network.ts';
-import { ownership } from './ownership.ts';
-import { validation } from './validation.ts';
-import { watches } from './watch.ts';
+import type { ConformanceSuite } from '../step.ts';
+import { serverSideApplySuite } from './apply.ts';
+import { basicCrudSuite } from './basics.ts';
+import { builtinControllersSuite } from './controllers.ts';
+import { deletionSuite } from './deletion.ts';
+import { evictionSuite } from './evictions.ts';
+import { kubectlSuite } from './kubectl.ts';
+import { listRequestsSuite } from './lists.ts';
+import { networkingSuite } from './network.ts';
+import { fieldOwnershipSuite } from './ownership.ts';
+import { crdValidationSuite } from './validation.ts';
+import { watchRequestsSuite } from './watch.ts';
 
-export const subjects: readonly Subject[] = [
-  basics,
-  applying,
-  ownership,
-  lists,
-  watches,
-  validation,
-  deletion,
-  controllers,
-  networks,
-  evictions,
-  kubectl,
+export const conformanceSuites: readonly ConformanceSuite[] = [
+  basicCrudSuite,
+  serverSideApplySuite,
+  fieldOwnershipSuite,
+  listRequestsSuite,
+  watchRequestsSuite,
+  crdValidationSuite,
+  deletionSuite,
+  builtinControllersSuite,
+  networkingSuite,
+  evictionSuite,
+  kubectlSuite,
 ];

@@ -1,9 +1,9 @@
-import type { Defect } from '../fleet.ts';
+import type { BugInjection } from '../fleet.ts';
 
 /** A mistake that an operator can be given, and by which workloads it is looked for. */
-export interface Bug {
+export interface InjectedBug {
   readonly name: string;
-  readonly defect: Defect;
+  readonly injection: BugInjection;
   /** The workloads that have to do with it; all, unless said otherwise. */
-  readonly in?: RegExp | undefined;
+  readonly workloadPattern?: RegExp | undefined;
 }

@@ -1,49 +1,57 @@
 import type { KubeClient } from '../../../src/kube/client.ts';
 import type { ResourceType } from '../../../src/kube/object.ts';
 import { FINALIZER } from '../../../src/machines/engine/annotations.ts';
-import type { Kind } from '../../../src/machines/engine/kind.ts';
-import { GROUP } from '../../../src/machines/engine/resource.ts';
+import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
+import { API_GROUP } from '../../../src/machines/engine/resource.ts';
 import { kinds } from '../../../src/machines/index.ts';
-import type { Bug } from './bug.ts';
-import { children, looking, ordered, planning, scoped, sending, withSteps } from './services.ts';
+import type { InjectedBug } from './bug.ts';
+import {
+  injectIntoManagedResources,
+  injectIntoObservations,
+  swapKindSteps,
+  injectIntoKinds,
+  injectIntoRenderContext,
+  injectIntoClient,
+  transformKindSteps,
+} from './services.ts';
 
 const services = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 const controlPlane = kinds.find(({ declaration }) => declaration.kind === 'OpenStackControlPlane')!;
 
-const anyPlane = /^control plane/;
+const anyControlPlane = /^control plane/;
 
 /** Mistakes that only the other kinds and the control plane can have, and where those are. */
-export const cloudBugs: readonly Bug[] = [
+export const injectedCloudBugs: readonly InjectedBug[] = [
   {
     name: 'no phase waits for the one before',
-    in: anyPlane,
-    defect: planning((kind) => whenever(kind, 'at once')),
+    workloadPattern: anyControlPlane,
+    injection: injectIntoKinds((kind) => withStepOrder(kind, 'at once')),
   },
   {
     name: 'what was made in a phase is not kept while one before is not done',
-    in: /^control plane (networks|change|computes)/,
-    defect: planning((kind) => whenever(kind, 'in turn')),
+    workloadPattern: /^control plane (networks|change|computes)/,
+    injection: injectIntoKinds((kind) => withStepOrder(kind, 'in turn')),
   },
   {
     name: 'the control plane is Ready when all its services are there',
-    in: anyPlane,
-    defect: looking(services, (finding) =>
-      finding.is === 'progressing' && finding.reason === 'NotReady'
-        ? { ...finding, is: 'ready', settled: true }
-        : finding,
+    workloadPattern: anyControlPlane,
+    injection: injectIntoObservations(services, (observation) =>
+      observation.health === 'progressing' && observation.reason === 'NotReady'
+        ? { ...observation, health: 'ready', completed: true }
+        : observation,
     ),
   },
   {
     name: 'all services of a control plane go to another release at once',
-    in: /^control plane another release/,
-    defect: scoped(services, (scope) => ({
+    workloadPattern: /^control plane another release/,
+    injection: injectIntoRenderContext(services, (scope) => ({
       ...scope,
       lookup: {
         ...scope.lookup,
         get: ((type, ref) => {
           const found = scope.lookup.get(type, ref);
           const { release } = scope.cr.spec as { release?: string };
-          return release === undefined || type.group !== GROUP || found === undefined
+          return release === undefined || type.group !== API_GROUP || found === undefined
             ? found
             : { ...found, spec: { ...(found['spec'] as object), release } };
         }) as typeof scope.lookup.get,
@@ -52,109 +60,114 @@ export const cloudBugs: readonly Bug[] = [
   },
   {
     name: 'the control plane is let go when its services were asked to go',
-    in: /^control plane deletion/,
-    defect: sending((client) => ({
+    workloadPattern: /^control plane deletion/,
+    injection: injectIntoClient((client) => ({
       delete: async (type, ref, options) => {
-        const answer = await client.delete(type, ref, options);
-        if (type.group === GROUP) await letGo(client, ref.namespace ?? '');
-        return answer;
+        const response = await client.delete(type, ref, options);
+        if (type.group === API_GROUP) await removeControlPlaneFinalizers(client, ref.namespace ?? '');
+        return response;
       },
     })),
   },
   {
     name: 'all services of a control plane are asked to go at once',
-    in: /^control plane deletion/,
-    defect: sending((client) => ({
+    workloadPattern: /^control plane deletion/,
+    injection: injectIntoClient((client) => ({
       delete: async (type, ref, options) => {
-        if (type.kind === 'Nova') await alsoDeleted(client, 'Keystone', ref.namespace ?? '');
+        if (type.kind === 'Nova') await deleteAllOfKind(client, 'Keystone', ref.namespace ?? '');
         return client.delete(type, ref, options);
       },
     })),
   },
   {
     name: 'a service whose block is gone is left',
-    in: /^control plane (networks|change|computes)/,
-    defect: looking(['ovn'], ({ due, ...finding }) =>
-      due?.verb === 'delete' || due === undefined ? finding : { ...finding, due },
+    workloadPattern: /^control plane (networks|change|computes)/,
+    injection: injectIntoObservations(['ovn'], ({ action, ...observation }) =>
+      action?.verb === 'delete' || action === undefined ? observation : { ...observation, action },
     ),
   },
   {
     name: 'the catalog entry is not removed before the resource goes',
-    in: /^(placement|glance) deletion/,
-    defect: planning((kind) => ({
+    workloadPattern: /^(placement|glance) deletion/,
+    injection: injectIntoKinds((kind) => ({
       ...kind,
       plan: { ...kind.plan, cleanUp: (kind.plan.cleanUp ?? []).filter(({ id }) => id !== 'endpoint-remove') },
     })),
   },
   {
     name: 'one compute is enough, however many there should be',
-    in: /^nova (change|bring-up)|^control plane computes/,
-    defect: scoped(['discover-hosts'], (scope) => ({
+    workloadPattern: /^nova (change|bring-up)|^control plane computes/,
+    injection: injectIntoRenderContext(['discover-hosts'], (scope) => ({
       ...scope,
       cr: { ...scope.cr, spec: { ...(scope.cr.spec as object), computeReplicas: 1 } },
     })),
   },
   {
     name: 'a compute that Nova was told to forget still counts as mapped',
-    in: /^nova compute that comes/,
-    defect: scoped(['discover-hosts'], (scope) => {
-      const { 'forget-hosts': _, ...jobs } = scope.record.jobs;
-      return { ...scope, record: { ...scope.record, jobs } };
+    workloadPattern: /^nova compute that comes/,
+    injection: injectIntoRenderContext(['discover-hosts'], (scope) => {
+      const { 'forget-hosts': _, ...jobs } = scope.checkpoint.jobs;
+      return { ...scope, checkpoint: { ...scope.checkpoint, jobs } };
     }),
   },
   {
     name: 'the cell is made before the schema',
-    in: /^nova/,
-    defect: planning((kind) => ordered(kind, ['DBSynced', 'CellReady'])),
+    workloadPattern: /^nova/,
+    injection: injectIntoKinds((kind) => swapKindSteps(kind, ['DBSynced', 'CellReady'])),
   },
   {
     name: 'data is migrated while the schema is changed',
-    in: /^nova/,
-    defect: planning((kind) => {
-      const migrations = kind.children.find(({ id }) => id === 'online-migrations');
+    workloadPattern: /^nova/,
+    injection: injectIntoKinds((kind) => {
+      const migrations = kind.managedResources.find(({ id }) => id === 'online-migrations');
       if (migrations === undefined) return kind;
-      return withSteps(kind, (steps) =>
+      return transformKindSteps(kind, (steps) =>
         steps.map(([name, step]) => {
-          const others = step.apply.filter((child) => child !== migrations);
-          return [name, { ...step, apply: name === 'DBSynced' ? [...others, migrations] : others }];
+          const others = step.resources.filter((resource) => resource !== migrations);
+          return [name, { ...step, resources: name === 'DBSynced' ? [...others, migrations] : others }];
         }),
       );
     }),
   },
   {
     name: 'a Job does not wait for another on the same database',
-    in: /^nova upgrade while/,
-    defect: planning((kind) =>
-      withSteps(kind, (steps) =>
-        steps.map(([name, step]) => [name, { ...step, apply: step.apply.map(({ lock: _, ...child }) => child) }]),
+    workloadPattern: /^nova upgrade while/,
+    injection: injectIntoKinds((kind) =>
+      transformKindSteps(kind, (steps) =>
+        steps.map(([name, step]) => [
+          name,
+          { ...step, resources: step.resources.map(({ lock: _, ...resource }) => resource) },
+        ]),
       ),
     ),
   },
   {
     name: 'Pods are rolled out before the configuration that they should read is written',
-    in: /^(placement|glance|neutron) change/,
-    defect: children(['config'], (child) => {
-      const since = new Map<string, number>();
+    workloadPattern: /^(placement|glance|neutron) change/,
+    injection: injectIntoManagedResources(['config'], (resource) => {
+      const firstSeenAt = new Map<string, number>();
       return {
-        ...child,
-        look: (scope) => {
-          const { due, ...finding } = child.look(scope);
-          if (due?.verb !== 'apply') return due === undefined ? finding : { ...finding, due };
-          const begun = since.get(due.why) ?? scope.now;
-          since.set(due.why, begun);
-          return scope.now < begun + 500 ? { ...finding, wakeAt: begun + 500 } : { ...finding, due };
+        ...resource,
+        observe: (scope) => {
+          const { action, ...observation } = resource.observe(scope);
+          if (action?.verb !== 'apply') return action === undefined ? observation : { ...observation, action };
+          const startedAt = firstSeenAt.get(action.why) ?? scope.now;
+          firstSeenAt.set(action.why, startedAt);
+          return scope.now < startedAt + 500
+            ? { ...observation, requeueAt: startedAt + 500 }
+            : { ...observation, action };
         },
       };
     }),
   },
 ];
 
-function whenever(kind: Kind, when: 'at once' | 'in turn'): Kind {
+function withStepOrder(kind: KindDefinition, order: 'at once' | 'in turn'): KindDefinition {
   if (kind.declaration.kind !== 'OpenStackControlPlane') return kind;
-  return withSteps(kind, (steps) => steps.map(([name, step]) => [name, { ...step, when }]));
+  return transformKindSteps(kind, (steps) => steps.map(([name, step]) => [name, { ...step, order }]));
 }
 
-async function letGo(client: KubeClient, namespace: string): Promise<void> {
+async function removeControlPlaneFinalizers(client: KubeClient, namespace: string): Promise<void> {
   for (const { metadata } of (await client.list(controlPlane.type, { namespace })).items) {
     if (metadata.deletionTimestamp === undefined) continue;
     const finalizers = metadata.finalizers?.filter((name) => name !== FINALIZER) ?? [];
@@ -162,7 +175,7 @@ async function letGo(client: KubeClient, namespace: string): Promise<void> {
   }
 }
 
-async function alsoDeleted(client: KubeClient, kind: string, namespace: string): Promise<void> {
+async function deleteAllOfKind(client: KubeClient, kind: string, namespace: string): Promise<void> {
   const type = typeOf(kind);
   for (const { metadata } of (await client.list(type, { namespace })).items) {
     if (metadata.deletionTimestamp === undefined)

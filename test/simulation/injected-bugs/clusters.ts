@@ -1,109 +1,113 @@
 import type { KubeClient } from '../../../src/kube/client.ts';
 import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
-import type { Bug } from './bug.ts';
-import type { Defect } from '../fleet.ts';
-import { children, scoped, sending } from './services.ts';
-import { at } from '../truth.ts';
+import type { InjectedBug } from './bug.ts';
+import type { BugInjection } from '../fleet.ts';
+import { injectIntoManagedResources, injectIntoRenderContext, injectIntoClient } from './services.ts';
+import { getPath } from '../truth.ts';
 
-const sets = ['server', 'nb-db', 'sb-db'];
+const statefulSetIds = ['server', 'nb-db', 'sb-db'];
 
 /** Mistakes that only clusters can have, and where those are. */
-export const clusterBugs: readonly Bug[] = [
+export const injectedClusterBugs: readonly InjectedBug[] = [
   {
     name: 'two members are replaced at once',
-    in: /upgrade$|change$/,
-    defect: sending((client) => ({
+    workloadPattern: /upgrade$|change$/,
+    injection: injectIntoClient((client) => ({
       delete: async (type, ref, options) => {
-        const answer = await client.delete(type, ref, options);
+        const response = await client.delete(type, ref, options);
         const next = ref.name.replace(/\d+$/, (ordinal) => String(Number(ordinal) - 1));
         const other =
           type === Builtin.Pod ? await client.get(type, { ...ref, name: next }).catch(() => undefined) : undefined;
         if (other !== undefined)
           await client.delete(type, other.metadata, { preconditions: { uid: other.metadata.uid ?? '' } });
-        return answer;
+        return response;
       },
     })),
   },
   {
     name: 'a member is replaced while another is away',
-    in: /upgrade|change$/,
-    defect: seeing((pod) => answering(pod, true)),
+    workloadPattern: /upgrade|change$/,
+    injection: transformCachedPods((pod) => withReadiness(pod, true)),
   },
   {
     name: 'a member that answers by now is replaced for not having answered',
-    in: /deletion is late$/,
-    defect: sending((client) => ({
+    workloadPattern: /deletion is late$/,
+    injection: injectIntoClient((client) => ({
       delete: (type, ref, { preconditions: { uid = '' } = {}, ...options } = {}) =>
         client.delete(type, ref, { ...options, preconditions: { uid } }),
     })),
   },
-  { name: 'two members leave at once', in: /shrinking$/, defect: counting((now, before) => (now < before ? 1 : now)) },
+  {
+    name: 'two members leave at once',
+    workloadPattern: /shrinking$/,
+    injection: overrideReplicas((desired, current) => (desired < current ? 1 : desired)),
+  },
   {
     name: 'a member is taken away before it has left',
-    in: /^(rabbitmq|ovnnetwork) shrinking$/,
-    defect: seeing((pod) => (pod.metadata.name.endsWith('-2') ? answering(pod, false) : pod)),
+    workloadPattern: /^(rabbitmq|ovnnetwork) shrinking$/,
+    injection: transformCachedPods((pod) => (pod.metadata.name.endsWith('-2') ? withReadiness(pod, false) : pod)),
   },
   {
     name: 'there are others before the first belongs to a cluster',
-    in: /growth$/,
-    defect: counting((now, before) => (before === 0 && now === 1 ? 3 : now)),
+    workloadPattern: /growth$/,
+    injection: overrideReplicas((desired, current) => (current === 0 && desired === 1 ? 3 : desired)),
   },
   {
     name: 'a recreated StatefulSet has fewer replicas than the cluster has members',
-    in: /larger volumes|set lost/,
-    defect: counting((now, before) => (before === 0 && now === 3 ? 1 : now)),
+    workloadPattern: /larger volumes|set lost/,
+    injection: overrideReplicas((desired, current) => (current === 0 && desired === 3 ? 1 : desired)),
   },
   {
     name: 'Ready is said with two of three members',
-    in: /./,
-    defect: children(sets, (child) => ({
-      ...child,
-      look: (scope) => {
-        const finding = child.look(scope);
-        const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name: child.nameIn(scope) });
-        const isOneMissing = at(live, 'spec', 'replicas') === 3 && at(live, 'status', 'readyReplicas') === 2;
-        return isOneMissing ? { ...finding, is: 'ready', settled: true } : finding;
+    workloadPattern: /./,
+    injection: injectIntoManagedResources(statefulSetIds, (resource) => ({
+      ...resource,
+      observe: (scope) => {
+        const observation = resource.observe(scope);
+        const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name: resource.name(scope) });
+        const isOneMissing = getPath(live, 'spec', 'replicas') === 3 && getPath(live, 'status', 'readyReplicas') === 2;
+        return isOneMissing ? { ...observation, health: 'ready', completed: true } : observation;
       },
     })),
   },
   {
     name: 'the volume of a member goes when it leaves',
-    in: /shrinking$/,
-    defect: sending((client) => ({
+    workloadPattern: /shrinking$/,
+    injection: injectIntoClient((client) => ({
       apply: async (type, object, options) => {
-        const before = await replicasOf(client, object);
-        const made = await client.apply(type, object, options);
+        const current = await replicasOf(client, object);
+        const applied = await client.apply(type, object, options);
         const { namespace = '', name } = object.metadata;
-        const claim = { namespace, name: `data-${name}-${before - 1}` };
-        if (type === Builtin.StatefulSet && Number(at(object, 'spec', 'replicas')) < before) {
+        const claim = { namespace, name: `data-${name}-${current - 1}` };
+        if (type === Builtin.StatefulSet && Number(getPath(object, 'spec', 'replicas')) < current) {
           const { uid = '' } = (await client.get(Builtin.PersistentVolumeClaim, claim)).metadata;
           await client.delete(Builtin.PersistentVolumeClaim, claim, { preconditions: { uid } });
         }
-        return made;
+        return applied;
       },
     })),
   },
 ];
 
-function answering({ status, ...pod }: KubeObject, ready: boolean): KubeObject {
+function withReadiness({ status, ...pod }: KubeObject, ready: boolean): KubeObject {
   const containerStatuses = [{ name: 'server', ready, state: { running: {} } }];
   return { ...pod, status: { ...(status as object), containerStatuses } };
 }
 
 /** StatefulSets see other Pods than there are. */
-function seeing(change: (pod: KubeObject) => KubeObject): Defect {
-  return scoped(sets, (scope) => ({
+function transformCachedPods(change: (pod: KubeObject) => KubeObject): BugInjection {
+  return injectIntoRenderContext(statefulSetIds, (scope) => ({
     ...scope,
-    lookup: { ...scope.lookup, pods: (...asked) => scope.lookup.pods(...asked).map(change) },
+    lookup: { ...scope.lookup, pods: (...args) => scope.lookup.pods(...args).map(change) },
   }));
 }
 
 /** StatefulSets are written with another number of replicas. */
-function counting(change: (now: number, before: number) => number): Defect {
-  return sending((client) => ({
+function overrideReplicas(change: (desired: number, current: number) => number): BugInjection {
+  return injectIntoClient((client) => ({
     apply: async (type, object, options) => {
       if (type !== Builtin.StatefulSet) return client.apply(type, object, options);
-      const replicas = change(Number(at(object, 'spec', 'replicas')), await replicasOf(client, object));
+      const replicas = change(Number(getPath(object, 'spec', 'replicas')), await replicasOf(client, object));
       return client.apply(type, { ...object, spec: { ...(object['spec'] as object), replicas } }, options);
     },
   }));
@@ -112,5 +116,5 @@ function counting(change: (now: number, before: number) => number): Defect {
 async function replicasOf(client: KubeClient, { kind, metadata }: KubeObject): Promise<number> {
   if (kind !== 'StatefulSet') return 0;
   const live = await client.get(Builtin.StatefulSet, metadata as never).catch(() => undefined);
-  return Number(at(live, 'spec', 'replicas') ?? 0);
+  return Number(getPath(live, 'spec', 'replicas') ?? 0);
 }

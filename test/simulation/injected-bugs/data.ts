@@ -1,22 +1,22 @@
 import type { KubeClient } from '../../../src/kube/client.ts';
 import type { KubeObject, ObjectRef, ResourceType } from '../../../src/kube/object.ts';
 import { Annotation } from '../../../src/machines/engine/annotations.ts';
-import type { Child } from '../../../src/machines/engine/child.ts';
-import { bareKey, changedTerms, parseKey } from '../../../src/machines/engine/ledger.ts';
-import { objectFor } from '../../../src/machines/engine/ownership.ts';
-import { GROUP } from '../../../src/machines/engine/resource.ts';
-import type { Scope } from '../../../src/machines/engine/scope.ts';
-import type { Bug } from './bug.ts';
-import type { Defect } from '../fleet.ts';
-import { planning, sending, withSteps } from './services.ts';
+import type { ManagedResource } from '../../../src/machines/engine/child.ts';
+import { stripInvalidationMarker, changedJobInputs, parseJobInputs } from '../../../src/machines/engine/ledger.ts';
+import { buildManagedObject } from '../../../src/machines/engine/ownership.ts';
+import { API_GROUP } from '../../../src/machines/engine/resource.ts';
+import type { RenderContext } from '../../../src/machines/engine/scope.ts';
+import type { InjectedBug } from './bug.ts';
+import type { BugInjection } from '../fleet.ts';
+import { injectIntoKinds, injectIntoClient, transformKindSteps } from './services.ts';
 
 /** How data was lost, or taken from others, before: each put back over what mends it. */
-export const dataBugs: readonly Bug[] = [
+export const injectedDataSafetyBugs: readonly InjectedBug[] = [
   {
     // Wishes that come one upon the other show it best.
     name: 'a status is said to be of the newest generation, whatever it was made from',
-    in: /taken back/,
-    defect: {
+    workloadPattern: /taken back/,
+    injection: {
       client: (client, clock) => ({
         ...client,
         replace: async (type, object, options) => {
@@ -27,124 +27,148 @@ export const dataBugs: readonly Bug[] = [
           if (newest.metadata.uid !== object.metadata.uid) return client.replace(type, object, options);
           const { generation: observedGeneration } = newest.metadata;
           const { conditions = [], ...status } = object['status'] as { conditions?: object[] };
-          const told = {
+          const updatedStatus = {
             ...status,
             observedGeneration,
-            conditions: conditions.map((one) => ({ ...one, observedGeneration })),
+            conditions: conditions.map((condition) => ({ ...condition, observedGeneration })),
           };
-          return client.replace(type, { ...object, metadata: newest.metadata, status: told } as never, options);
+          return client.replace(
+            type,
+            { ...object, metadata: newest.metadata, status: updatedStatus } as never,
+            options,
+          );
         },
       }),
     },
   },
   {
     name: 'a record is asked before the Job that is there',
-    in: /taken back (while|as its)/,
-    defect: everyChild((child) => {
-      if (child.verb !== 'run') return child;
-      const { lock: _, ...rest } = child;
-      return { ...rest, look: (scope) => asRecorded(child, scope) ?? child.look(scope) };
+    workloadPattern: /taken back (while|as its)/,
+    injection: transformAllResources((resource) => {
+      if (resource.verb !== 'run') return resource;
+      const { lock: _, ...rest } = resource;
+      return { ...rest, observe: (scope) => observationFromCheckpoint(resource, scope) ?? resource.observe(scope) };
     }),
   },
   {
     name: 'a deletion with orphan is one as any other',
-    in: /deletion, Orphan, (Retain|Delete), and back$/,
-    defect: watching(() => {
+    workloadPattern: /deletion, Orphan, (Retain|Delete), and back$/,
+    injection: transformReads(() => {
       const owners = new Map<string, KubeObject['metadata']['ownerReferences']>();
       return (object) => {
         const { uid = '', ownerReferences, finalizers, ...metadata } = object.metadata;
-        const had = ownerReferences ?? owners.get(uid);
-        owners.set(uid, had);
+        const knownOwners = ownerReferences ?? owners.get(uid);
+        owners.set(uid, knownOwners);
         const others = finalizers?.filter((name) => name !== 'orphan');
         return {
           ...object,
-          metadata: { ...metadata, uid, ...(others && { finalizers: others }), ...(had && { ownerReferences: had }) },
+          metadata: {
+            ...metadata,
+            uid,
+            ...(others && { finalizers: others }),
+            ...(knownOwners && { ownerReferences: knownOwners }),
+          },
         };
       };
     }),
   },
   {
     name: 'what bears our name is ours',
-    in: /planted (?!its Deployment|its password)/,
-    defect: everyChild((child) => ({
-      ...child,
-      look: (scope) => child.look(seeing(scope, child, (object, proof) => annotated(object, proof))),
+    workloadPattern: /planted (?!its Deployment|its password)/,
+    injection: transformAllResources((resource) => ({
+      ...resource,
+      observe: (scope) =>
+        resource.observe(
+          withTransformedObject(scope, resource, (object, signature) => withSignature(object, signature)),
+        ),
     })),
   },
   {
     name: 'what has lost its owner is a stranger’s for ever',
-    in: /restored with all|deletion, Orphan, Retain/,
-    defect: everyChild((child) =>
-      child.holds === 'data'
-        ? child
-        : { ...child, look: (scope) => child.look(seeing(scope, child, (object) => annotated(object, undefined))) },
+    workloadPattern: /restored with all|deletion, Orphan, Retain/,
+    injection: transformAllResources((resource) =>
+      resource.holds === 'data'
+        ? resource
+        : {
+            ...resource,
+            observe: (scope) =>
+              resource.observe(withTransformedObject(scope, resource, (object) => withSignature(object, undefined))),
+          },
     ),
   },
   {
     name: 'the mark of another operator is not read',
-    in: /another operator/,
-    defect: watching(() => (object) => {
-      if (!object.apiVersion.startsWith(GROUP)) return object;
+    workloadPattern: /another operator/,
+    injection: transformReads(() => (object) => {
+      if (!object.apiVersion.startsWith(API_GROUP)) return object;
       const { [Annotation.operator]: _, ...annotations } = object.metadata.annotations ?? {};
       return { ...object, metadata: { ...object.metadata, annotations } };
     }),
   },
   {
     name: 'a resource is believed to be as it was last seen',
-    in: /deletion, Orphan, (Retain|Delete), and back$/,
-    defect: believing(),
+    workloadPattern: /deletion, Orphan, (Retain|Delete), and back$/,
+    injection: serveGetsFromWatch(),
   },
 ];
 
 /** All children of all kinds. */
-function everyChild(change: (child: Child<unknown>) => Child<unknown>): Defect {
-  return planning((kind) =>
-    withSteps(kind, (steps) => steps.map(([name, step]) => [name, { ...step, apply: step.apply.map(change) }])),
+function transformAllResources(change: (resource: ManagedResource<unknown>) => ManagedResource<unknown>): BugInjection {
+  return injectIntoKinds((kind) =>
+    transformKindSteps(kind, (steps) =>
+      steps.map(([name, step]) => [name, { ...step, resources: step.resources.map(change) }]),
+    ),
   );
 }
 
 /** That it has succeeded, if it ever did with what is wanted now. */
-function asRecorded(child: Child<unknown>, scope: Scope<unknown>) {
-  const wanted = parseKey(child.look(scope).key);
-  const done = scope.record.jobs[child.id];
-  if (wanted === undefined || done === undefined || changedTerms(bareKey(done), wanted).length > 0) return undefined;
-  const by = { kind: 'Job', name: child.nameIn(scope) };
-  const message = `Job/${by.name} has succeeded`;
+function observationFromCheckpoint(resource: ManagedResource<unknown>, scope: RenderContext<unknown>) {
+  const desiredInputs = parseJobInputs(resource.observe(scope).jobInputs);
+  const recordedInputs = scope.checkpoint.jobs[resource.id];
+  if (
+    desiredInputs === undefined ||
+    recordedInputs === undefined ||
+    changedJobInputs(stripInvalidationMarker(recordedInputs), desiredInputs).length > 0
+  )
+    return undefined;
+  const involvedObject = { kind: 'Job', name: resource.name(scope) };
+  const message = `Job/${involvedObject.name} has succeeded`;
   return {
-    is: 'ready',
-    settled: true,
+    health: 'ready',
+    completed: true,
     reason: 'Succeeded',
     message,
-    by,
-    learned: { jobs: { [child.id]: wanted } },
+    involvedObject,
+    checkpointPatch: { jobs: { [resource.id]: desiredInputs } },
   } as const;
 }
 
 /** What a child sees of the object of its name that nobody controls. */
-function seeing(
-  scope: Scope<unknown>,
-  child: Child<unknown>,
-  change: (object: KubeObject, proof: string | undefined) => KubeObject,
-): Scope<unknown> {
+function withTransformedObject(
+  scope: RenderContext<unknown>,
+  resource: ManagedResource<unknown>,
+  change: (object: KubeObject, signature: string | undefined) => KubeObject,
+): RenderContext<unknown> {
   const get = (type: ResourceType, ref: ObjectRef): KubeObject | undefined => {
     const found = scope.lookup.get(type, ref);
-    const isFree = found?.metadata.ownerReferences?.some(({ controller }) => controller === true) !== true;
-    if (found === undefined || type !== child.type || ref.name !== child.nameIn(scope) || !isFree) return found;
-    return change(found, objectFor(scope, child, child.id).metadata.annotations?.[Annotation.proof]);
+    const hasNoController = found?.metadata.ownerReferences?.some(({ controller }) => controller === true) !== true;
+    if (found === undefined || type !== resource.type || ref.name !== resource.name(scope) || !hasNoController)
+      return found;
+    return change(found, buildManagedObject(scope, resource, resource.id).metadata.annotations?.[Annotation.proof]);
   };
-  return { ...scope, lookup: { ...scope.lookup, get: get as Scope<unknown>['lookup']['get'] } };
+  return { ...scope, lookup: { ...scope.lookup, get: get as RenderContext<unknown>['lookup']['get'] } };
 }
 
-function annotated(object: KubeObject, proof: string | undefined): KubeObject {
+function withSignature(object: KubeObject, signature: string | undefined): KubeObject {
   const { [Annotation.proof]: _, ...annotations } = object.metadata.annotations ?? {};
-  const all = proof === undefined ? annotations : { ...annotations, [Annotation.proof]: proof };
+  const all = signature === undefined ? annotations : { ...annotations, [Annotation.proof]: signature };
   return { ...object, metadata: { ...object.metadata, annotations: all } };
 }
 
 /** A client that shows other objects than there are. */
-function watching(make: () => (object: KubeObject) => KubeObject): Defect {
-  return sending((client) => {
-    const change = make();
+function transformReads(createTransform: () => (object: KubeObject) => KubeObject): BugInjection {
+  return injectIntoClient((client) => {
+    const change = createTransform();
     return {
       get: async (type, ref, options) => change(await client.get(type, ref, options)) as never,
       list: async (type, options) => {
@@ -160,14 +184,14 @@ function watching(make: () => (object: KubeObject) => KubeObject): Defect {
 }
 
 /** Who asks again for a resource is told what its watch has shown. */
-function believing(): Defect {
-  return sending((client: KubeClient) => {
+function serveGetsFromWatch(): BugInjection {
+  return injectIntoClient((client: KubeClient) => {
     const last = new Map<string, KubeObject>();
     const keyOf = (type: ResourceType, { namespace = '', name }: ObjectRef): string =>
       `${type.plural}/${namespace}/${name}`;
     return {
       get: async (type, ref, options) => {
-        const known = type.group === GROUP ? last.get(keyOf(type, ref)) : undefined;
+        const known = type.group === API_GROUP ? last.get(keyOf(type, ref)) : undefined;
         return (known ?? (await client.get(type, ref, options))) as never;
       },
       watch: async function* (type, options) {

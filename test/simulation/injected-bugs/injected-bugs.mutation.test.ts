@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { assertTrialsPass } from '../suite.ts';
-import { firstDetection, gateTrials, injectedBugs, targetedTrials } from './search.ts';
+import { findDetectingTrial, gateTrialsForBug, injectedBugsByCampaign, targetedTrialsForBug } from './search.ts';
 
 const tally = { tested: 0, detectedByGate: 0 };
 
@@ -11,13 +11,13 @@ afterAll(() => {
   );
 });
 
-for (const [campaign, bugs] of injectedBugs) {
+for (const [campaign, bugs] of injectedBugsByCampaign) {
   describe(`${campaign} › detects the injected bug`, () => {
     for (const bug of bugs) {
       it(bug.name, async () => {
         tally.tested += 1;
-        const inGate = await firstDetection(await gateTrials(campaign, bug), bug);
-        const trial = inGate ?? (await firstDetection(targetedTrials(campaign, bug), bug));
+        const inGate = await findDetectingTrial(await gateTrialsForBug(campaign, bug), bug);
+        const trial = inGate ?? (await findDetectingTrial(targetedTrialsForBug(campaign, bug), bug));
         if (trial === undefined) expect.fail('every run passes with the bug injected');
 
         // The failure counts only if the same run passes without the bug.

@@ -2,41 +2,45 @@ import type { KubeClient } from '../../../src/kube/client.ts';
 import { isApiError } from '../../../src/kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../../src/kube/object.ts';
 import { Annotation, FINALIZER } from '../../../src/machines/engine/annotations.ts';
-import type { Child, Finding } from '../../../src/machines/engine/child.ts';
-import type { Kind, Step } from '../../../src/machines/engine/kind.ts';
-import { GROUP } from '../../../src/machines/engine/resource.ts';
-import type { Scope } from '../../../src/machines/engine/scope.ts';
-import type { Bug } from './bug.ts';
-import type { Defect } from '../fleet.ts';
+import type { ManagedResource, Observation } from '../../../src/machines/engine/child.ts';
+import type { KindDefinition, ReconcileStep } from '../../../src/machines/engine/kind.ts';
+import { API_GROUP } from '../../../src/machines/engine/resource.ts';
+import type { RenderContext } from '../../../src/machines/engine/scope.ts';
+import type { InjectedBug } from './bug.ts';
+import type { BugInjection } from '../fleet.ts';
 
 /** Mistakes that an operator of this kind is known to make, each put in through one of its ports. */
-const defects: Readonly<Record<string, Defect>> = {
-  'Ready is said while the Deployment still rolls out': looking(['server', 'api'], (finding) =>
-    finding.is === 'progressing' ? { ...finding, is: 'ready', settled: true } : finding,
+const injections: Readonly<Record<string, BugInjection>> = {
+  'Ready is said while the Deployment still rolls out': injectIntoObservations(['server', 'api'], (observation) =>
+    observation.health === 'progressing' ? { ...observation, health: 'ready', completed: true } : observation,
   ),
-  'Available is said while nothing answers': looking(['api'], (finding) => ({ ...finding, serves: true })),
-  'an outage leaves no trace': sending((client) => ({
+  'Available is said while nothing answers': injectIntoObservations(['api'], (observation) => ({
+    ...observation,
+    available: true,
+  })),
+  'an outage leaves no trace': injectIntoClient((client) => ({
     replace: (type, { status, ...object }, options) => {
       const { outages: _, ...rest } = (status ?? {}) as { outages?: unknown };
       return client.replace(type, { ...object, ...(status === undefined ? {} : { status: rest }) } as never, options);
     },
   })),
-  'a doubt is not told: a change counts as looked at once it is heard of': sending((client) => {
-    let leads = false;
+  'a doubt is not told: a change counts as looked at once it is heard of': injectIntoClient((client) => {
+    let isLeader = false;
     return {
       replace: (type, object, options) => {
-        leads = true;
+        isLeader = true;
         return client.replace(type, object, options);
       },
       watch: async function* (type, options) {
         for await (const event of client.watch(type, options)) {
-          if (leads && type.group === GROUP && event.type === 'MODIFIED') await pretendSeen(client, type, event.object);
+          if (isLeader && type.group === API_GROUP && event.type === 'MODIFIED')
+            await markGenerationObserved(client, type, event.object);
           yield event as never;
         }
       },
     };
   }),
-  'a Secret that could not be made is made again over what is there': sending((client) => ({
+  'a Secret that could not be made is made again over what is there': injectIntoClient((client) => ({
     create: async (type, object, options) => {
       try {
         return await client.create(type, object, options);
@@ -46,24 +50,24 @@ const defects: Readonly<Record<string, Defect>> = {
       }
     },
   })),
-  'what is created replaces what has the name already': sending((client) => ({
+  'what is created replaces what has the name already': injectIntoClient((client) => ({
     apply: (type, { metadata: { resourceVersion: _, ...metadata }, ...rest }, options) =>
       client.apply(type, { ...rest, metadata } as never, options),
   })),
-  'a deletion does not say which object it means': sending((client) => ({
+  'a deletion does not say which object it means': injectIntoClient((client) => ({
     delete: (type, ref, { preconditions: _, ...options } = {}) => client.delete(type, ref, options),
   })),
-  'the owner of what is made does not control it': sending((client) => ({
-    apply: (type, object, options) => client.apply(type, uncontrolled(object) as never, options),
+  'the owner of what is made does not control it': injectIntoClient((client) => ({
+    apply: (type, object, options) => client.apply(type, withoutControllerFlag(object) as never, options),
   })),
-  'every apply is sent twice': sending((client) => ({
+  'every apply is sent twice': injectIntoClient((client) => ({
     apply: async (type, object, options) => {
       await client.apply(type, object, options);
       const { resourceVersion: _, ...metadata } = object.metadata;
       return client.apply(type, { ...object, metadata }, options);
     },
   })),
-  'what was learned of finished Jobs is not kept': sending((client) => ({
+  'what was learned of finished Jobs is not kept': injectIntoClient((client) => ({
     mergePatch: async (type, ref, patch, options) => {
       const { metadata } = patch as { metadata?: { annotations?: Record<string, string> } };
       if (metadata?.annotations?.[Annotation.record] === undefined) {
@@ -72,35 +76,37 @@ const defects: Readonly<Record<string, Defect>> = {
       return (await client.get(type, ref)) as never;
     },
   })),
-  'the finalizer is never taken away while the namespace goes': sending((client) => ({
+  'the finalizer is never taken away while the namespace goes': injectIntoClient((client) => ({
     mergePatch: async (type, ref, patch, options) => {
       const { metadata } = patch as { metadata?: { finalizers?: string[] } };
-      const lets = metadata?.finalizers?.includes(FINALIZER) === false;
-      const namespace = lets ? await client.get(Builtin.Namespace, { name: ref.namespace ?? '' }) : undefined;
+      const removesFinalizer = metadata?.finalizers?.includes(FINALIZER) === false;
+      const namespace = removesFinalizer
+        ? await client.get(Builtin.Namespace, { name: ref.namespace ?? '' })
+        : undefined;
       if (namespace?.metadata.deletionTimestamp === undefined) return client.mergePatch(type, ref, patch, options);
       return (await client.get(type, ref)) as never;
     },
   })),
-  'the finalizer is put back by an apply of the resource as it was last seen': sending((client) => ({
+  'the finalizer is put back by an apply of the resource as it was last seen': injectIntoClient((client) => ({
     mergePatch: async (type, ref, patch, options) => {
       const { metadata } = patch as { metadata?: { finalizers?: string[] } };
       if (metadata?.finalizers?.includes(FINALIZER) !== false) return client.mergePatch(type, ref, patch, options);
-      const seen = await client.get(type, ref);
+      const lastSeen = await client.get(type, ref);
       await client.mergePatch(type, ref, patch, options);
       return (await client.apply(type, {
-        ...seen,
+        ...lastSeen,
         metadata: { name: ref.name, namespace: ref.namespace ?? '', finalizers: [FINALIZER] },
       })) as never;
     },
   })),
-  'a Job whose making was not answered is made under another name': sending((client) => {
+  'a Job whose making was not answered is made under another name': injectIntoClient((client) => {
     // The answer to the first of them is lost.
     let isLost = false;
     return {
       apply: async (type, object, options) => {
-        const made = await client.apply(type, object, options);
+        const applied = await client.apply(type, object, options);
         const { resourceVersion, ...metadata } = object.metadata;
-        if (isLost || type !== Builtin.Job || resourceVersion !== '1') return made;
+        if (isLost || type !== Builtin.Job || resourceVersion !== '1') return applied;
         isLost = true;
         return client.create(type, { ...object, metadata: { ...metadata, name: `${metadata.name}-again` } }, options);
       },
@@ -108,19 +114,21 @@ const defects: Readonly<Record<string, Defect>> = {
   }),
   'nobody asks who leads': { election: 'nobody asks' },
   'who has led writes on when another leads': { election: 'nobody yields' },
-  'the database is not dropped before the resource goes': planning((kind) => ({
+  'the database is not dropped before the resource goes': injectIntoKinds((kind) => ({
     ...kind,
     plan: { ...kind.plan, cleanUp: [] },
   })),
-  'the API is rolled out before the schema is made': planning((kind) => ordered(kind, ['DBSynced', 'Deployed'])),
-  'Jobs are begun before the database is Ready': planning((kind) =>
-    withSteps(kind, (steps) => steps.map(([name, step]) => [name, { ...step, needs: [] }])),
+  'the API is rolled out before the schema is made': injectIntoKinds((kind) =>
+    swapKindSteps(kind, ['DBSynced', 'Deployed']),
   ),
-  'bootstrap is of the image: it runs again at each upgrade': scoped(['bootstrap'], (scope) => ({
+  'Jobs are begun before the database is Ready': injectIntoKinds((kind) =>
+    transformKindSteps(kind, (steps) => steps.map(([name, step]) => [name, { ...step, dependsOn: [] }])),
+  ),
+  'bootstrap is of the image: it runs again at each upgrade': injectIntoRenderContext(['bootstrap'], (scope) => ({
     ...scope,
     cr: { ...scope.cr, spec: { ...(scope.cr.spec as object), region: regionOf(scope) } },
   })),
-  'a Job is deleted as soon as it has ended': sending((client) => ({
+  'a Job is deleted as soon as it has ended': injectIntoClient((client) => ({
     watch: async function* (type, options) {
       for await (const event of client.watch(type, options)) {
         yield event as never;
@@ -132,24 +140,24 @@ const defects: Readonly<Record<string, Defect>> = {
       }
     },
   })),
-  'a watch that ended is not begun again': sending((client) => {
-    const ended = new Set<ResourceType>();
+  'a watch that ended is not begun again': injectIntoClient((client) => {
+    const closedWatches = new Set<ResourceType>();
     return {
       watch: async function* (type, options) {
-        if (ended.has(type)) await new Promise(() => {});
+        if (closedWatches.has(type)) await new Promise(() => {});
         try {
           for await (const event of client.watch(type, options)) yield event as never;
         } finally {
-          ended.add(type);
+          closedWatches.add(type);
         }
       },
       list: async (type, options) => {
-        if (ended.has(type)) await new Promise(() => {});
+        if (closedWatches.has(type)) await new Promise(() => {});
         return client.list(type, options);
       },
     };
   }),
-  'a password is in the text of an Event': sending((client) => ({
+  'a password is in the text of an Event': injectIntoClient((client) => ({
     create: async (type, object, options) => {
       if (type !== Builtin.Event) return client.create(type, object, options);
       const secrets = await client.list(Builtin.Secret, { namespace: object.metadata.namespace ?? '' });
@@ -160,68 +168,95 @@ const defects: Readonly<Record<string, Defect>> = {
   })),
 };
 
-export const serviceBugs: readonly Bug[] = Object.entries(defects).map(([name, defect]) => ({ name, defect }));
+export const injectedServiceBugs: readonly InjectedBug[] = Object.entries(injections).map(([name, injection]) => ({
+  name,
+  injection,
+}));
 
-async function pretendSeen(client: KubeClient, type: ResourceType, cr: KubeObject): Promise<void> {
+async function markGenerationObserved(client: KubeClient, type: ResourceType, cr: KubeObject): Promise<void> {
   const { conditions } = (cr['status'] ?? {}) as { conditions?: readonly { observedGeneration?: number }[] };
   const { generation: observedGeneration, namespace = '', name } = cr.metadata;
-  if (conditions === undefined || conditions.every((one) => one.observedGeneration === observedGeneration)) return;
-  const status = { observedGeneration, conditions: conditions.map((one) => ({ ...one, observedGeneration })) };
+  if (conditions === undefined || conditions.every((condition) => condition.observedGeneration === observedGeneration))
+    return;
+  const status = {
+    observedGeneration,
+    conditions: conditions.map((condition) => ({ ...condition, observedGeneration })),
+  };
   await client.mergePatch(type, { namespace, name }, { status }, { subresource: 'status' }).catch(() => undefined);
 }
 
-export function sending(wrap: (client: KubeClient) => Partial<KubeClient>): Defect {
+export function injectIntoClient(wrap: (client: KubeClient) => Partial<KubeClient>): BugInjection {
   return { client: (client) => ({ ...client, ...wrap(client) }) };
 }
 
-export function planning(change: (kind: Kind) => Kind): Defect {
+export function injectIntoKinds(change: (kind: KindDefinition) => KindDefinition): BugInjection {
   return { kinds: (kinds) => kinds.map(change) };
 }
 
-type Steps = [string, Step<unknown>][];
+type Steps = [string, ReconcileStep<unknown>][];
 
-export function withSteps(kind: Kind, change: (steps: Steps) => Steps): Kind {
+export function transformKindSteps(kind: KindDefinition, change: (steps: Steps) => Steps): KindDefinition {
   const steps = change(Object.entries(kind.plan.steps));
   return {
     ...kind,
     plan: { ...kind.plan, steps: Object.fromEntries(steps) },
     stepNames: steps.map(([name]) => name),
-    children: steps.flatMap(([, { apply }]) => apply),
+    managedResources: steps.flatMap(([, { resources }]) => resources),
   };
 }
 
-export function ordered(kind: Kind, [first = '', second = '']: readonly string[]): Kind {
+export function swapKindSteps(kind: KindDefinition, [first = '', second = '']: readonly string[]): KindDefinition {
   if (![first, second].every((name) => kind.stepNames.includes(name))) return kind;
-  const other = (name: string): string => (name === first ? second : name === second ? first : name);
-  return withSteps(kind, (steps) => steps.map(([name]) => [other(name), kind.plan.steps[other(name)]!]));
+  const swappedName = (name: string): string => (name === first ? second : name === second ? first : name);
+  return transformKindSteps(kind, (steps) =>
+    steps.map(([name]) => [swappedName(name), kind.plan.steps[swappedName(name)]!]),
+  );
 }
 
 /** Children that see, or say, something else. */
-export function children(ids: readonly string[], change: (child: Child<unknown>) => Child<unknown>): Defect {
-  return planning((kind) =>
-    withSteps(kind, (steps) =>
+export function injectIntoManagedResources(
+  ids: readonly string[],
+  change: (resource: ManagedResource<unknown>) => ManagedResource<unknown>,
+): BugInjection {
+  return injectIntoKinds((kind) =>
+    transformKindSteps(kind, (steps) =>
       steps.map(([name, step]) => [
         name,
-        { ...step, apply: step.apply.map((child) => (ids.includes(child.id) ? change(child) : child)) },
+        {
+          ...step,
+          resources: step.resources.map((resource) => (ids.includes(resource.id) ? change(resource) : resource)),
+        },
       ]),
     ),
   );
 }
 
-export function looking(ids: readonly string[], change: (finding: Finding) => Finding): Defect {
-  return children(ids, (child) => ({ ...child, look: (scope) => change(child.look(scope)) }));
+export function injectIntoObservations(
+  ids: readonly string[],
+  change: (observation: Observation) => Observation,
+): BugInjection {
+  return injectIntoManagedResources(ids, (resource) => ({
+    ...resource,
+    observe: (scope) => change(resource.observe(scope)),
+  }));
 }
 
-export function scoped(ids: readonly string[], change: (scope: Scope<unknown>) => Scope<unknown>): Defect {
-  return children(ids, (child) => ({ ...child, look: (scope) => child.look(change(scope)) }));
+export function injectIntoRenderContext(
+  ids: readonly string[],
+  change: (scope: RenderContext<unknown>) => RenderContext<unknown>,
+): BugInjection {
+  return injectIntoManagedResources(ids, (resource) => ({
+    ...resource,
+    observe: (scope) => resource.observe(change(scope)),
+  }));
 }
 
-function regionOf({ cr }: Scope<unknown>): string {
+function regionOf({ cr }: RenderContext<unknown>): string {
   const { image, region } = cr.spec as { image?: string; region: string };
   return image === undefined ? region : `${region}-${image.split(':').at(-1)}`;
 }
 
-function uncontrolled(object: KubeObject): KubeObject {
+function withoutControllerFlag(object: KubeObject): KubeObject {
   const ownerReferences = object.metadata.ownerReferences?.map((owner) => ({ ...owner, controller: false }));
   return ownerReferences === undefined ? object : { ...object, metadata: { ...object.metadata, ownerReferences } };
 }

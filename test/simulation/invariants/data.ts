@@ -1,114 +1,125 @@
 import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
 import { Label } from '../../../src/machines/engine/annotations.ts';
 import {
-  at,
-  blockFor,
-  find,
-  isTerminating,
-  kindOf,
-  makerOf,
-  nameOf,
-  Cascade,
-  ownerMark,
-  type Check,
-  type Truth,
+  getPath,
+  componentSpecFor,
+  findStoredObject,
+  isNamespaceTerminating,
+  findManagingKind,
+  findControllingResource,
+  formatKindAndName,
+  DeletionPropagationTracker,
+  parseOwnerAnnotation,
+  type InvariantChecker,
+  type InvariantContext,
 } from '../truth.ts';
 
 /** I4 and I5: what was generated stays as it is, and data goes only where its owner is deleted with `Delete`. */
-export function data(truth: Truth): Check {
+export function createDataSafetyChecker(ctx: InvariantContext): InvariantChecker {
   /** Of each Secret of ours that is there, or went without leave. */
-  const known = new Map<string, string>();
-  const orphaned = new Cascade('orphan');
+  const secretData = new Map<string, string>();
+  const orphaned = new DeletionPropagationTracker('orphan');
   /** What a person has deleted, and is there until nobody uses it any more. */
-  const givenUp = new Set<string>();
+  const userDeletedUids = new Set<string>();
 
-  const mayGo = (object: KubeObject): boolean => {
+  const canDeleteData = (object: KubeObject): boolean => {
     const namespace = object.metadata.namespace ?? '';
-    const mark = ownerMark(object);
-    const type = truth.kinds.find((kind) => kind.declaration.kind === mark?.kind)?.type;
-    const cr = type && find(truth, type, namespace, mark?.name ?? '');
-    if (orphaned.has(namespace, mark?.kind ?? '', mark?.name ?? '')) return isTerminating(truth, namespace);
-    const asked = cr?.metadata.deletionTimestamp !== undefined && at(cr, 'spec', 'deletionPolicy') === 'Delete';
-    return asked || isTerminating(truth, namespace);
+    const owner = parseOwnerAnnotation(object);
+    const type = ctx.kinds.find((kind) => kind.declaration.kind === owner?.kind)?.type;
+    const cr = type && findStoredObject(ctx, type, namespace, owner?.name ?? '');
+    if (orphaned.has(namespace, owner?.kind ?? '', owner?.name ?? '')) return isNamespaceTerminating(ctx, namespace);
+    const isRequested =
+      cr?.metadata.deletionTimestamp !== undefined && getPath(cr, 'spec', 'deletionPolicy') === 'Delete';
+    return isRequested || isNamespaceTerminating(ctx, namespace);
   };
   /** Made by another, which goes or wants it no more; what is not there cannot be hurt. */
-  const isUnmade = (object: KubeObject | undefined): boolean => {
+  const canDeleteResource = (object: KubeObject | undefined): boolean => {
     if (object === undefined) return true;
-    const maker = makerOf(truth, object)?.cr;
-    if (maker === undefined) return false;
-    return maker.metadata.deletionTimestamp !== undefined || blockFor(maker, object.kind ?? '') === undefined;
+    const controller = findControllingResource(ctx, object)?.cr;
+    if (controller === undefined) return false;
+    return (
+      controller.metadata.deletionTimestamp !== undefined ||
+      componentSpecFor(controller, object.kind ?? '') === undefined
+    );
   };
   /** What ran goes on, and is found where it was. */
-  const isLeft = (object: KubeObject): boolean => {
+  const isOrphanedWorkload = (object: KubeObject): boolean => {
     const { namespace = '', labels = {} } = object.metadata;
-    const kind = kindOf(truth, object)?.declaration.kind ?? '';
-    return left.includes(object.kind) && orphaned.has(namespace, kind, labels[Label.instance] ?? '');
+    const kind = findManagingKind(ctx, object)?.declaration.kind ?? '';
+    return orphanedKinds.includes(object.kind) && orphaned.has(namespace, kind, labels[Label.instance] ?? '');
   };
   const isData = (object: KubeObject): boolean =>
     (object.kind === 'Secret' && (object.metadata.ownerReferences ?? []).length === 0) ||
     object.kind === 'PersistentVolumeClaim';
 
   return {
-    sent: ({ verb, type, name, body, namespace }) => {
+    onRequestSent: ({ verb, type, name, body, namespace }) => {
       if (verb !== 'delete') return;
-      if (at(body, 'preconditions', 'uid') === undefined)
-        truth.breach('I5', `${type.kind}/${name} is deleted without naming its uid`);
-      const live = find(truth, type, namespace, name);
-      const maker = live && makerOf(truth, live)?.cr;
-      if (maker !== undefined && orphaned.has(namespace, maker.kind, maker.metadata.name))
-        truth.breach('I5', `${type.kind}/${name} is deleted, though ${nameOf(maker)} was deleted with orphan`);
-      const isOurs = truth.kinds.some((kind) => kind.type === type);
-      if ((isOurs && !isUnmade(live)) || type.kind === 'Namespace')
-        truth.breach('I5', `the operator deletes ${type.kind}/${name} in ${namespace}`);
+      if (getPath(body, 'preconditions', 'uid') === undefined)
+        ctx.reportViolation('I5', `${type.kind}/${name} is deleted without naming its uid`);
+      const live = findStoredObject(ctx, type, namespace, name);
+      const controller = live && findControllingResource(ctx, live)?.cr;
+      if (controller !== undefined && orphaned.has(namespace, controller.kind, controller.metadata.name))
+        ctx.reportViolation(
+          'I5',
+          `${type.kind}/${name} is deleted, though ${formatKindAndName(controller)} was deleted with orphan`,
+        );
+      const isCustomResource = ctx.kinds.some((kind) => kind.type === type);
+      if ((isCustomResource && !canDeleteResource(live)) || type.kind === 'Namespace')
+        ctx.reportViolation('I5', `the operator deletes ${type.kind}/${name} in ${namespace}`);
     },
-    changed: (event, by) => {
+    onObjectChanged: (event, request) => {
       const { type, object, previous } = event;
       const before = previous ?? object;
-      if (truth.kinds.some((kind) => kind.declaration.kind === object.kind)) orphaned.note(event);
+      if (ctx.kinds.some((kind) => kind.declaration.kind === object.kind)) orphaned.observe(event);
       if (
         type === 'DELETED' &&
-        !truth.isPerson() &&
-        isLeft(before) &&
-        !isTerminating(truth, object.metadata.namespace ?? '')
+        !ctx.isUserWrite() &&
+        isOrphanedWorkload(before) &&
+        !isNamespaceTerminating(ctx, object.metadata.namespace ?? '')
       )
-        truth.breach('I5', `${nameOf(object)} was deleted, though its resource was deleted with orphan`);
-      if (ownerMark(before) === undefined || (!isData(before) && !known.has(keyOf(object)))) return;
+        ctx.reportViolation(
+          'I5',
+          `${formatKindAndName(object)} was deleted, though its resource was deleted with orphan`,
+        );
+      if (parseOwnerAnnotation(before) === undefined || (!isData(before) && !secretData.has(keyOf(object)))) return;
       const key = keyOf(object);
       if (type === 'DELETED') {
-        if (truth.isPlanted(object)) known.delete(key);
-        if (truth.isPerson() || givenUp.has(object.metadata.uid ?? '')) return;
-        if (mayGo(object)) known.delete(key);
+        if (ctx.isInjected(object)) secretData.delete(key);
+        if (ctx.isUserWrite() || userDeletedUids.has(object.metadata.uid ?? '')) return;
+        if (canDeleteData(object)) secretData.delete(key);
         else
-          truth.breach(
+          ctx.reportViolation(
             'I5',
-            `${nameOf(object)} was deleted${by === undefined ? '' : ' by the operator'} though its data is to stay`,
+            `${formatKindAndName(object)} was deleted${request === undefined ? '' : ' by the operator'} though its data is to stay`,
           );
         return;
       }
-      if (truth.isPerson() && object.metadata.deletionTimestamp !== undefined) givenUp.add(object.metadata.uid ?? '');
+      if (ctx.isUserWrite() && object.metadata.deletionTimestamp !== undefined)
+        userDeletedUids.add(object.metadata.uid ?? '');
       if (object.kind !== 'Secret') return;
-      const now = JSON.stringify(object['data']);
-      const old = known.get(key);
-      const rotated = ['rotated-for', 'rotated-at'].some(
+      const currentData = JSON.stringify(object['data']);
+      const previousData = secretData.get(key);
+      const isRotated = ['rotated-for', 'rotated-at'].some(
         (name) =>
-          at(object.metadata.annotations, `openstack.k8s.io/${name}`) !==
-          at(before.metadata.annotations, `openstack.k8s.io/${name}`),
+          getPath(object.metadata.annotations, `openstack.k8s.io/${name}`) !==
+          getPath(before.metadata.annotations, `openstack.k8s.io/${name}`),
       );
-      if (old !== undefined && old !== now && !truth.isPerson() && !rotated)
-        truth.breach('I4', `${nameOf(object)} was generated again`);
-      known.set(key, now);
+      if (previousData !== undefined && previousData !== currentData && !ctx.isUserWrite() && !isRotated)
+        ctx.reportViolation('I4', `${formatKindAndName(object)} was generated again`);
+      secretData.set(key, currentData);
     },
-    ended: () => {
-      for (const key of known.keys()) {
+    onRunEnd: () => {
+      for (const key of secretData.keys()) {
         const [namespace = '', name = ''] = key.split('/').slice(1);
-        if (key.startsWith('Secret/') && find(truth, Builtin.Secret, namespace, name) === undefined)
-          truth.breach('I5', `Secret/${name} is gone at the end`);
+        if (key.startsWith('Secret/') && findStoredObject(ctx, Builtin.Secret, namespace, name) === undefined)
+          ctx.reportViolation('I5', `Secret/${name} is gone at the end`);
       }
     },
   };
 }
 
-const left: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet', 'Service'];
+const orphanedKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet', 'Service'];
 
 function keyOf({ kind, metadata: { namespace, name } }: KubeObject): string {
   return `${kind}/${namespace}/${name}`;

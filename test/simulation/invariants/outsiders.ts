@@ -1,49 +1,62 @@
 import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
-import { isAdopted, kindOf, nameOf, type Check, type Truth } from '../truth.ts';
+import {
+  isAdoptionRequested,
+  findManagingKind,
+  formatKindAndName,
+  type InvariantChecker,
+  type InvariantContext,
+} from '../truth.ts';
 
 /**
  * I16: what somebody else has put there is neither used nor touched, whatever its labels and annotations say, unless a
  * person has told a resource to adopt that very object.
  */
-export function outsiders(truth: Truth): Check {
+export function createUnownedObjectChecker(ctx: InvariantContext): InvariantChecker {
   /** Values of planted Secrets, by their names. */
-  const values = new Map<string, KubeObject>();
+  const secretsByValue = new Map<string, KubeObject>();
 
-  const isForeign = (object: KubeObject | undefined): boolean =>
-    object !== undefined && truth.isPlanted(object) && !isAdopted(truth, object);
+  const isUnowned = (object: KubeObject | undefined): boolean =>
+    object !== undefined && ctx.isInjected(object) && !isAdoptionRequested(ctx, object);
 
-  function mounts(pod: KubeObject): void {
+  function checkMounts(pod: KubeObject): void {
     const text = JSON.stringify(pod['spec']);
     for (const type of [Builtin.Secret, Builtin.PersistentVolumeClaim]) {
-      for (const object of truth.api.list(type, { namespace: pod.metadata.namespace ?? '' }).items) {
-        if (isForeign(object) && text.includes(`"${object.metadata.name}"`))
-          truth.breach('I16', `${nameOf(pod)} uses ${nameOf(object)}, which somebody else has made`);
+      for (const object of ctx.api.list(type, { namespace: pod.metadata.namespace ?? '' }).items) {
+        if (isUnowned(object) && text.includes(`"${object.metadata.name}"`))
+          ctx.reportViolation(
+            'I16',
+            `${formatKindAndName(pod)} uses ${formatKindAndName(object)}, which somebody else has made`,
+          );
       }
     }
   }
 
   return {
-    changed: ({ type, object, previous }, by) => {
-      if (object.kind === 'Secret' && type !== 'DELETED' && truth.isPerson()) {
-        for (const value of Object.values((object['data'] ?? {}) as Record<string, string>)) values.set(value, object);
+    onObjectChanged: ({ type, object, previous }, request) => {
+      if (object.kind === 'Secret' && type !== 'DELETED' && ctx.isUserWrite()) {
+        for (const value of Object.values((object['data'] ?? {}) as Record<string, string>))
+          secretsByValue.set(value, object);
       }
-      if (object.kind === 'Pod' && type === 'ADDED' && kindOf(truth, object) !== undefined) mounts(object);
-      if (by === undefined) return;
-      if (isForeign(previous ?? object))
-        truth.breach(
+      if (object.kind === 'Pod' && type === 'ADDED' && findManagingKind(ctx, object) !== undefined) checkMounts(object);
+      if (request === undefined) return;
+      if (isUnowned(previous ?? object))
+        ctx.reportViolation(
           'I16',
-          `${nameOf(object)}, which somebody else has made, was ${type === 'DELETED' ? 'deleted' : 'changed'}`,
+          `${formatKindAndName(object)}, which somebody else has made, was ${type === 'DELETED' ? 'deleted' : 'changed'}`,
         );
       if (object.kind !== 'Secret' || type === 'DELETED') return;
-      const texts = Object.values((object['data'] ?? {}) as Record<string, string>).map(decoded);
-      for (const [value, planted] of values) {
-        if (isForeign(planted) && texts.some((text) => text.includes(decoded(value))))
-          truth.breach('I16', `${nameOf(object)} has what somebody else has put into ${nameOf(planted)}`);
+      const texts = Object.values((object['data'] ?? {}) as Record<string, string>).map(decodeBase64);
+      for (const [value, source] of secretsByValue) {
+        if (isUnowned(source) && texts.some((text) => text.includes(decodeBase64(value))))
+          ctx.reportViolation(
+            'I16',
+            `${formatKindAndName(object)} has what somebody else has put into ${formatKindAndName(source)}`,
+          );
       }
     },
   };
 }
 
-function decoded(value: string): string {
+function decodeBase64(value: string): string {
   return Buffer.from(value, 'base64').toString('latin1');
 }

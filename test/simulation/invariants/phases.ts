@@ -1,46 +1,55 @@
 import {
-  blockFor,
-  find,
-  hasCondition,
-  madeBy,
-  makerOf,
-  nameOf,
-  phaseOf,
-  phases,
-  type Check,
-  type Truth,
+  componentSpecFor,
+  findStoredObject,
+  isConditionTrue,
+  listControlledResources,
+  findControllingResource,
+  formatKindAndName,
+  controlPlanePhaseOf,
+  controlPlanePhases,
+  type InvariantChecker,
+  type InvariantContext,
 } from '../truth.ts';
 
 /** I14 and I7 of a control plane: each phase after the one before had been Ready, and in the reverse of that they go. */
-export function ordered(truth: Truth): Check {
-  const readyOnce = new Set<string>();
+export function createPhaseOrderChecker(ctx: InvariantContext): InvariantChecker {
+  const everReady = new Set<string>();
 
   return {
-    sent: ({ verb, type, name, namespace }) => {
-      const phase = phaseOf(type.kind);
+    onRequestSent: ({ verb, type, name, namespace }) => {
+      const phase = controlPlanePhaseOf(type.kind);
       if (verb !== 'delete' || phase < 0) return;
-      const object = find(truth, type, namespace, name);
-      const maker = object && makerOf(truth, object);
-      if (maker?.cr.metadata.deletionTimestamp === undefined) return;
-      const later = madeBy(truth, maker.cr).find((other) => phaseOf(other.kind ?? '') > phase);
+      const object = findStoredObject(ctx, type, namespace, name);
+      const controller = object && findControllingResource(ctx, object);
+      if (controller?.cr.metadata.deletionTimestamp === undefined) return;
+      const later = listControlledResources(ctx, controller.cr).find(
+        (other) => controlPlanePhaseOf(other.kind ?? '') > phase,
+      );
       if (later !== undefined)
-        truth.breach('I7', `${type.kind}/${name} is deleted while ${nameOf(later)}, which came after it, is there`);
+        ctx.reportViolation(
+          'I7',
+          `${type.kind}/${name} is deleted while ${formatKindAndName(later)}, which came after it, is there`,
+        );
     },
-    changed: ({ type, object }, by) => {
-      const phase = phaseOf(object.kind ?? '');
+    onObjectChanged: ({ type, object }, request) => {
+      const phase = controlPlanePhaseOf(object.kind ?? '');
       if (phase < 0) return;
       const { namespace = '', name } = object.metadata;
-      if (hasCondition(object, 'Ready')) readyOnce.add(`${namespace}/${nameOf(object)}`);
-      if (type !== 'ADDED' || by === undefined) return;
-      const maker = makerOf(truth, object);
-      if (maker === undefined) return;
-      const before = phases.slice(0, phase).flat();
-      for (const kind of before) {
-        if (blockFor(maker.cr, kind) === undefined) continue;
-        const made = madeBy(truth, maker.cr).find((other) => other.kind === kind);
-        if (made === undefined) truth.breach('I14', `${object.kind}/${name} was made before there was a ${kind}`);
-        else if (!readyOnce.has(`${namespace}/${nameOf(made)}`))
-          truth.breach('I14', `${object.kind}/${name} was made before ${nameOf(made)} had been Ready`);
+      if (isConditionTrue(object, 'Ready')) everReady.add(`${namespace}/${formatKindAndName(object)}`);
+      if (type !== 'ADDED' || request === undefined) return;
+      const controller = findControllingResource(ctx, object);
+      if (controller === undefined) return;
+      const earlierKinds = controlPlanePhases.slice(0, phase).flat();
+      for (const kind of earlierKinds) {
+        if (componentSpecFor(controller.cr, kind) === undefined) continue;
+        const component = listControlledResources(ctx, controller.cr).find((other) => other.kind === kind);
+        if (component === undefined)
+          ctx.reportViolation('I14', `${object.kind}/${name} was made before there was a ${kind}`);
+        else if (!everReady.has(`${namespace}/${formatKindAndName(component)}`))
+          ctx.reportViolation(
+            'I14',
+            `${object.kind}/${name} was made before ${formatKindAndName(component)} had been Ready`,
+          );
       }
     },
   };

@@ -1,40 +1,40 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Builtin, type KubeObject, type ResourceType } from '../../../src/kube/object.ts';
 import { Label } from '../../../src/machines/engine/annotations.ts';
-import type { Kind } from '../../../src/machines/engine/kind.ts';
+import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
 import {
-  at,
-  blockFor,
-  filesOf,
-  find,
-  imageOf,
-  madeBy,
-  nameOf,
-  knownMs,
-  phases,
-  releaseOf,
-  variableOf,
-  type Truth,
+  getPath,
+  componentSpecFor,
+  subPathSecretFiles,
+  findStoredObject,
+  firstContainerImage,
+  listControlledResources,
+  formatKindAndName,
+  maxObservationDelayMs,
+  controlPlanePhases,
+  normalizeServiceImage,
+  getJobEnvValue,
+  type InvariantContext,
 } from '../truth.ts';
 
-type Required = readonly (readonly [ResourceType, ...suffixes: string[]])[];
+type RequiredObjects = readonly (readonly [ResourceType, ...suffixes: string[]])[];
 
-const server: Required = [
+const statefulServerObjects: RequiredObjects = [
   [Builtin.StatefulSet, ''],
   [Builtin.Service, ''],
   [Builtin.PersistentVolumeClaim, 'data-'],
 ];
-const secrets = ['-db-password', '-config'];
-const service = [...secrets, '-service-password'];
+const databaseSecretSuffixes = ['-db-password', '-config'];
+const serviceSecretSuffixes = [...databaseSecretSuffixes, '-service-password'];
 
 /** What has to be there when a resource says that it is Ready, by hand: type and suffixes (of a claim of a set: prefix) of names. */
-const required: Readonly<Record<string, Required>> = {
+const requiredObjectsByKind: Readonly<Record<string, RequiredObjects>> = {
   Memcached: [
     [Builtin.Deployment, ''],
     [Builtin.Service, ''],
   ],
-  MariaDB: [...server, [Builtin.Secret, '-root-password', '-config']],
-  RabbitMQ: [...server, [Builtin.Secret, '-credentials', '-config']],
+  MariaDB: [...statefulServerObjects, [Builtin.Secret, '-root-password', '-config']],
+  RabbitMQ: [...statefulServerObjects, [Builtin.Secret, '-credentials', '-config']],
   OVNNetwork: [
     [Builtin.StatefulSet, '-nb-db', '-sb-db'],
     [Builtin.Service, '-nb-db', '-nb-db-0', '-sb-db', '-sb-db-0'],
@@ -43,34 +43,34 @@ const required: Readonly<Record<string, Required>> = {
   Keystone: [
     [Builtin.Deployment, '-api'],
     [Builtin.Service, '-api'],
-    [Builtin.Secret, ...secrets, '-fernet-keys', '-credential-keys'],
+    [Builtin.Secret, ...databaseSecretSuffixes, '-fernet-keys', '-credential-keys'],
   ],
   Glance: [
     [Builtin.Deployment, '-api'],
     [Builtin.Service, '-api'],
-    [Builtin.Secret, ...service],
+    [Builtin.Secret, ...serviceSecretSuffixes],
     [Builtin.PersistentVolumeClaim, '-images'],
   ],
   Placement: [
     [Builtin.Deployment, '-api'],
     [Builtin.Service, '-api'],
-    [Builtin.Secret, ...service],
+    [Builtin.Secret, ...serviceSecretSuffixes],
   ],
   Neutron: [
     [Builtin.Deployment, '-server', '-periodic-workers', '-ovn-maintenance-worker'],
     [Builtin.Service, '-server'],
-    [Builtin.Secret, ...service, '-metadata-secret'],
+    [Builtin.Secret, ...serviceSecretSuffixes, '-metadata-secret'],
   ],
   Nova: [
     [Builtin.Deployment, '-api', '-metadata', '-scheduler', '-conductor', '-novncproxy'],
     [Builtin.Service, '-api', '-metadata', '-novncproxy', '-compute'],
     [Builtin.StatefulSet, '-compute'],
-    [Builtin.Secret, ...service],
+    [Builtin.Secret, ...serviceSecretSuffixes],
   ],
 };
 
 /** What `availability: HA` makes of a block that says no number. */
-const clustered: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
+const haDefaults: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   MariaDB: { galeraEnabled: true, replicas: 3 },
   RabbitMQ: { clusterEnabled: true, replicas: 3 },
   OVNNetwork: { enableRaftClustering: true, northboundDBReplicas: 3, southboundDBReplicas: 3, northdReplicas: 2 },
@@ -81,155 +81,176 @@ const clustered: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
 };
 
 /** A Job that has to have run with the image of the spec, wherever there is such a one. */
-const ofImage: readonly string[] = ['db-sync', 'online-migrations'];
+const schemaJobIds: readonly string[] = ['db-sync', 'online-migrations'];
 
 /** Jobs that run only after a release upgrade, the removal of a compute node or the loss of OVN's data. */
-const ifNeeded: readonly string[] = ['compute-versions', 'db-contract', 'forget-hosts', 'ovn-sync'];
+const conditionalJobIds: readonly string[] = ['compute-versions', 'db-contract', 'forget-hosts', 'ovn-sync'];
 
 /** Why a resource is not Ready though it says so; undefined when all is well. */
-export interface Witness {
+export interface ReadinessVerifier {
   /** A Job of a resource has succeeded. */
-  jobDone(job: KubeObject): void;
+  recordJobSuccess(job: KubeObject): void;
   /** A resource has gone, and its data with it: another of its name begins anew. */
-  forget(cr: KubeObject): void;
+  clearHistory(cr: KubeObject): void;
   /** A resource said at this generation that it is Ready. */
-  saidReady(cr: KubeObject): void;
+  recordReady(cr: KubeObject): void;
   /** A person took a Pod away: for a while it may be believed to be there. */
-  harmed(): void;
+  recordPodDisruption(): void;
   /** Records a change of any object. `isByOperator` is true if the operator made it. */
-  changed(object: KubeObject, isByOperator: boolean): void;
+  recordChange(object: KubeObject, isByOperator: boolean): void;
   /** A Pod changed: once it runs, its files are what they were then. */
-  runs(pod: KubeObject): void;
-  missing(kind: Kind, cr: KubeObject): string | undefined;
+  recordPodChange(pod: KubeObject): void;
+  findUnreadyReason(kind: KindDefinition, cr: KubeObject): string | undefined;
 }
 
-export function witness(truth: Truth): Witness {
-  const finished = new Map<string, KubeObject[]>();
+export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifier {
+  const succeededJobs = new Map<string, KubeObject[]>();
   /** Nova → its computes that are in their cell. */
-  const mapped = new Map<string, Set<string>>();
-  const ready = new Set<string>();
+  const mappedHosts = new Map<string, Set<string>>();
+  const readyGenerations = new Set<string>();
   /** Pod → file → the Secret it was made of, as it was when the Pod began to run. */
-  const started = new Map<string, ReadonlyMap<string, string>>();
-  let harmedAt = -Infinity;
+  const filesAtStart = new Map<string, ReadonlyMap<string, string>>();
+  let podDisruptedAt = -Infinity;
   /** The time of each user edit that the operator has not yet reverted, by `Kind/name`. */
   const editedAt = new Map<string, number>();
   // A status write can already be in flight when a user edits an object. No operator can prevent that.
-  const mayBeUnobserved = (name: string): boolean => truth.clock.now() < (editedAt.get(name) ?? -Infinity) + knownMs;
-  const atGeneration = ({ metadata: { uid, generation } }: KubeObject): string => `${uid}@${generation}`;
+  const mayBeUnobserved = (name: string): boolean =>
+    ctx.clock.now() < (editedAt.get(name) ?? -Infinity) + maxObservationDelayMs;
+  const generationKeyOf = ({ metadata: { uid, generation } }: KubeObject): string => `${uid}@${generation}`;
 
-  function workload(kind: string, cr: KubeObject, child: KubeObject, suffix: string): string | undefined {
-    const wanted = at(cr, 'spec', 'image');
-    if (wanted !== undefined && releaseOf(imageOf(child) ?? '') !== releaseOf(String(wanted)))
-      return `${nameOf(child)} has not the image of the spec`;
+  function checkWorkload(kind: string, cr: KubeObject, managed: KubeObject, suffix: string): string | undefined {
+    const desired = getPath(cr, 'spec', 'image');
+    if (
+      desired !== undefined &&
+      normalizeServiceImage(firstContainerImage(managed) ?? '') !== normalizeServiceImage(String(desired))
+    )
+      return `${formatKindAndName(managed)} has not the image of the spec`;
     const replicas = replicasOf(kind, suffix, (cr['spec'] ?? {}) as Record<string, number | undefined>);
-    if (at(child, 'spec', 'replicas') !== replicas) return `${nameOf(child)} has not the replicas of the spec`;
-    if (at(child, 'status', 'observedGeneration') !== child.metadata.generation)
-      return `${nameOf(child)} is not rolled out`;
-    if (truth.clock.now() < harmedAt + knownMs) return undefined;
-    const count = at(child, 'status', child.kind === 'Deployment' ? 'availableReplicas' : 'readyReplicas') ?? 0;
-    if (count !== replicas || (at(child, 'status', 'updatedReplicas') ?? 0) !== replicas)
-      return `${nameOf(child)} has ${String(count)} Pods that are ready, of ${String(replicas)}`;
+    if (getPath(managed, 'spec', 'replicas') !== replicas)
+      return `${formatKindAndName(managed)} has not the replicas of the spec`;
+    if (getPath(managed, 'status', 'observedGeneration') !== managed.metadata.generation)
+      return `${formatKindAndName(managed)} is not rolled out`;
+    if (ctx.clock.now() < podDisruptedAt + maxObservationDelayMs) return undefined;
+    const count =
+      getPath(managed, 'status', managed.kind === 'Deployment' ? 'availableReplicas' : 'readyReplicas') ?? 0;
+    if (count !== replicas || (getPath(managed, 'status', 'updatedReplicas') ?? 0) !== replicas)
+      return `${formatKindAndName(managed)} has ${String(count)} Pods that are ready, of ${String(replicas)}`;
     return undefined;
   }
 
-  function jobs(kind: Kind, { metadata: { namespace, name }, ...cr }: KubeObject): string | undefined {
-    for (const { id, type } of kind.children) {
-      if (type !== Builtin.Job || ifNeeded.includes(id)) continue;
-      if (/-(grant|revoke)$/.test(id) && at(cr, 'spec', 'leastPrivilege') !== true) continue;
-      const runs = finished.get(`${namespace}/${kind.declaration.kind.toLowerCase()}/${name}/${id}`) ?? [];
+  function checkJobs(kind: KindDefinition, { metadata: { namespace, name }, ...cr }: KubeObject): string | undefined {
+    for (const { id, type } of kind.managedResources) {
+      if (type !== Builtin.Job || conditionalJobIds.includes(id)) continue;
+      if (/-(grant|revoke)$/.test(id) && getPath(cr, 'spec', 'leastPrivilege') !== true) continue;
+      const runs = succeededJobs.get(`${namespace}/${kind.declaration.kind.toLowerCase()}/${name}/${id}`) ?? [];
       const last = runs.at(-1);
       if (last === undefined) return `Job ${id} never succeeded`;
-      const image = at(cr, 'spec', 'image');
-      if (ofImage.includes(id) && image !== undefined && imageOf(last) !== image)
+      const image = getPath(cr, 'spec', 'image');
+      if (schemaJobIds.includes(id) && image !== undefined && firstContainerImage(last) !== image)
         return `Job ${id} never succeeded with the image of the spec`;
       if (id !== 'discover-hosts') continue;
-      const known = mapped.get(`${namespace}/${name}`);
+      const hostsInCell = mappedHosts.get(`${namespace}/${name}`);
       for (let ordinal = 0; ordinal < replicasOf('Nova', '-compute', cr['spec'] as never); ordinal++) {
-        if (known?.has(`${name}-compute-${ordinal}`) !== true) return `${name}-compute-${ordinal} is not mapped`;
+        if (hostsInCell?.has(`${name}-compute-${ordinal}`) !== true) return `${name}-compute-${ordinal} is not mapped`;
       }
     }
     return undefined;
   }
 
-  function services(controlPlane: KubeObject): string | undefined {
-    const made = madeBy(truth, controlPlane);
-    for (const kind of phases.flat()) {
-      const block = blockFor(controlPlane, kind);
-      const child = made.find((other) => other.kind === kind);
-      if (block === undefined && child?.metadata.deletionTimestamp === undefined && child !== undefined)
-        return `${nameOf(child)} is there, and no block for it`;
-      if (block === undefined) continue;
-      if (child === undefined) return `there is no ${kind}`;
-      const wanted = { ...block, ...(at(controlPlane, 'spec', 'availability') === 'HA' ? clustered[kind] : {}) };
-      const field = Object.keys(wanted).find((name) => !isDeepStrictEqual(wanted[name], at(child, 'spec', name)));
-      if (field !== undefined) return `${nameOf(child)} has not ${field} of its block`;
+  function checkComponents(controlPlane: KubeObject): string | undefined {
+    const components = listControlledResources(ctx, controlPlane);
+    for (const kind of controlPlanePhases.flat()) {
+      const componentSpec = componentSpecFor(controlPlane, kind);
+      const managed = components.find((other) => other.kind === kind);
+      if (componentSpec === undefined && managed?.metadata.deletionTimestamp === undefined && managed !== undefined)
+        return `${formatKindAndName(managed)} is there, and no block for it`;
+      if (componentSpec === undefined) continue;
+      if (managed === undefined) return `there is no ${kind}`;
+      const desired = {
+        ...componentSpec,
+        ...(getPath(controlPlane, 'spec', 'availability') === 'HA' ? haDefaults[kind] : {}),
+      };
+      const field = Object.keys(desired).find(
+        (name) => !isDeepStrictEqual(desired[name], getPath(managed, 'spec', name)),
+      );
+      if (field !== undefined) return `${formatKindAndName(managed)} has not ${field} of its block`;
       // Not that it is so now: what was seen may be a moment old.
-      if (!ready.has(atGeneration(child))) return `${nameOf(child)} was never Ready at its generation`;
+      if (!readyGenerations.has(generationKeyOf(managed)))
+        return `${formatKindAndName(managed)} was never Ready at its generation`;
     }
     return undefined;
   }
 
-  function configured(kind: Kind, { metadata: { namespace = '', name } }: KubeObject): string | undefined {
+  function checkPodConfig(
+    kind: KindDefinition,
+    { metadata: { namespace = '', name } }: KubeObject,
+  ): string | undefined {
     const labels = { [Label.name]: kind.declaration.kind.toLowerCase(), [Label.instance]: name };
-    for (const pod of truth.api.list(Builtin.Pod, { namespace }).items) {
-      const isOf = Object.entries(labels).every(([label, value]) => pod.metadata.labels?.[label] === value);
+    for (const pod of ctx.api.list(Builtin.Pod, { namespace }).items) {
+      const belongsToResource = Object.entries(labels).every(
+        ([label, value]) => pod.metadata.labels?.[label] === value,
+      );
       const owner = pod.metadata.ownerReferences?.[0]?.kind;
-      if (!isOf || owner === 'Job' || pod.metadata.deletionTimestamp !== undefined) continue;
-      for (const [file, text] of started.get(pod.metadata.uid ?? '') ?? []) {
+      if (!belongsToResource || owner === 'Job' || pod.metadata.deletionTimestamp !== undefined) continue;
+      for (const [file, text] of filesAtStart.get(pod.metadata.uid ?? '') ?? []) {
         if (mayBeUnobserved(`Secret/${file.split('/')[0]}`)) continue;
-        if (fileOf(truth, namespace, file) !== text) return `${nameOf(pod)} runs with an older ${file}`;
+        if (readSecretFile(ctx, namespace, file) !== text)
+          return `${formatKindAndName(pod)} runs with an older ${file}`;
       }
     }
     return undefined;
   }
 
   return {
-    harmed: () => void (harmedAt = truth.clock.now()),
-    changed: (object, isByOperator) => {
-      if (isByOperator) editedAt.delete(nameOf(object));
-      else if (truth.hasDrift && truth.isPerson()) editedAt.set(nameOf(object), truth.clock.now());
+    recordPodDisruption: () => void (podDisruptedAt = ctx.clock.now()),
+    recordChange: (object, isByOperator) => {
+      if (isByOperator) editedAt.delete(formatKindAndName(object));
+      else if (ctx.hasDrift && ctx.isUserWrite()) editedAt.set(formatKindAndName(object), ctx.clock.now());
     },
-    runs: (pod) => {
+    recordPodChange: (pod) => {
       const { uid = '', namespace = '' } = pod.metadata;
-      const phase = at(pod, 'status', 'phase');
-      if (phase !== 'Running' || started.has(uid)) return;
-      started.set(uid, new Map(filesOf(pod).map((file) => [file, fileOf(truth, namespace, file)])));
+      const phase = getPath(pod, 'status', 'phase');
+      if (phase !== 'Running' || filesAtStart.has(uid)) return;
+      filesAtStart.set(
+        uid,
+        new Map(subPathSecretFiles(pod).map((file) => [file, readSecretFile(ctx, namespace, file)])),
+      );
     },
-    jobDone: (job) => {
+    recordJobSuccess: (job) => {
       const { namespace, labels = {} } = job.metadata;
       const name = `${namespace}/${labels[Label.name]}/${labels[Label.instance]}/${labels[Label.component]}`;
-      const runs = finished.get(name) ?? [];
-      finished.set(name, runs);
+      const runs = succeededJobs.get(name) ?? [];
+      succeededJobs.set(name, runs);
       if (runs.some(({ metadata }) => metadata.uid === job.metadata.uid)) return;
       runs.push(job);
-      const known = mapped.get(`${namespace}/${labels[Label.instance]}`) ?? new Set();
-      mapped.set(`${namespace}/${labels[Label.instance]}`, known);
-      const hosts = (variableOf(job, 'HOSTS') ?? '').split(' ');
-      if (labels[Label.component] === 'discover-hosts') for (const host of hosts) known.add(host);
-      if (labels[Label.component] === 'forget-hosts') for (const host of hosts) known.delete(host);
+      const hostsInCell = mappedHosts.get(`${namespace}/${labels[Label.instance]}`) ?? new Set();
+      mappedHosts.set(`${namespace}/${labels[Label.instance]}`, hostsInCell);
+      const hosts = (getJobEnvValue(job, 'HOSTS') ?? '').split(' ');
+      if (labels[Label.component] === 'discover-hosts') for (const host of hosts) hostsInCell.add(host);
+      if (labels[Label.component] === 'forget-hosts') for (const host of hosts) hostsInCell.delete(host);
     },
-    forget: ({ kind, metadata: { namespace, name } }) => {
-      if (kind === 'Nova') mapped.delete(`${namespace}/${name}`);
-      for (const known of finished.keys())
-        if (known.startsWith(`${namespace}/${kind.toLowerCase()}/${name}/`)) finished.delete(known);
+    clearHistory: ({ kind, metadata: { namespace, name } }) => {
+      if (kind === 'Nova') mappedHosts.delete(`${namespace}/${name}`);
+      for (const jobKey of succeededJobs.keys())
+        if (jobKey.startsWith(`${namespace}/${kind.toLowerCase()}/${name}/`)) succeededJobs.delete(jobKey);
     },
-    saidReady: (cr) => void ready.add(atGeneration(cr)),
-    missing: (kind, cr) => {
+    recordReady: (cr) => void readyGenerations.add(generationKeyOf(cr)),
+    findUnreadyReason: (kind, cr) => {
       const { namespace = '', name } = cr.metadata;
-      for (const [type, ...suffixes] of required[kind.declaration.kind] ?? []) {
+      for (const [type, ...suffixes] of requiredObjectsByKind[kind.declaration.kind] ?? []) {
         for (const suffix of suffixes) {
-          const called = suffix.endsWith('-') ? `${suffix}${name}-0` : name + suffix;
-          if (mayBeUnobserved(`${type.kind}/${called}`)) continue;
-          const child = find(truth, type, namespace, called);
-          if (child === undefined) return `${type.kind}/${called} is not there`;
+          const objectName = suffix.endsWith('-') ? `${suffix}${name}-0` : name + suffix;
+          if (mayBeUnobserved(`${type.kind}/${objectName}`)) continue;
+          const managed = findStoredObject(ctx, type, namespace, objectName);
+          if (managed === undefined) return `${type.kind}/${objectName} is not there`;
           const isWorkload = type === Builtin.Deployment || type === Builtin.StatefulSet;
-          const lack = isWorkload ? workload(kind.declaration.kind, cr, child, suffix) : undefined;
-          if (lack !== undefined) return lack;
+          const problem = isWorkload ? checkWorkload(kind.declaration.kind, cr, managed, suffix) : undefined;
+          if (problem !== undefined) return problem;
         }
       }
       return kind.declaration.kind === 'OpenStackControlPlane'
-        ? services(cr)
-        : (jobs(kind, cr) ?? configured(kind, cr));
+        ? checkComponents(cr)
+        : (checkJobs(kind, cr) ?? checkPodConfig(kind, cr));
     },
   };
 }
@@ -243,7 +264,7 @@ function replicasOf(kind: string, suffix: string, spec: Readonly<Record<string, 
   return spec[field] ?? 1;
 }
 
-function fileOf(truth: Truth, namespace: string, file: string): string {
+function readSecretFile(ctx: InvariantContext, namespace: string, file: string): string {
   const [secret = '', key = ''] = file.split('/');
-  return String(at(find(truth, Builtin.Secret, namespace, secret), 'data', key));
+  return String(getPath(findStoredObject(ctx, Builtin.Secret, namespace, secret), 'data', key));
 }

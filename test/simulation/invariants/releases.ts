@@ -1,28 +1,42 @@
-import { at, hasCondition, madeBy, makerOf, nameOf, phases, type Check, type Truth } from '../truth.ts';
+import {
+  getPath,
+  isConditionTrue,
+  listControlledResources,
+  findControllingResource,
+  formatKindAndName,
+  controlPlanePhases,
+  type InvariantChecker,
+  type InvariantContext,
+} from '../truth.ts';
 
-const order = phases.slice(1).flat();
+const upgradeOrder = controlPlanePhases.slice(1).flat();
 
 /** I18: services of a control plane go to another release one after the other, and back in the other order unless one is in trouble. */
-export function releases(truth: Truth): Check {
-  const known = new Map<string, unknown>();
+export function createUpgradeOrderChecker(ctx: InvariantContext): InvariantChecker {
+  const releaseByUid = new Map<string, unknown>();
 
   return {
-    changed: ({ type, object }) => {
-      const turn = order.indexOf(object.kind ?? '');
-      if (turn < 0) return;
+    onObjectChanged: ({ type, object }) => {
+      const position = upgradeOrder.indexOf(object.kind ?? '');
+      if (position < 0) return;
       const uid = object.metadata.uid ?? '';
-      const now = at(object, 'spec', 'release');
-      const before = known.get(uid);
-      known.set(uid, now);
-      if (type !== 'MODIFIED' || before === undefined || before === now) return;
-      const maker = makerOf(truth, object);
-      const all = maker === undefined ? [] : madeBy(truth, maker.cr);
-      const isBack = String(now) < String(before);
-      if (isBack && !hasCondition(object, 'Ready')) return;
-      const first = isBack ? order.slice(turn + 1) : order.slice(0, turn);
-      const late = all.find((other) => first.includes(other.kind ?? '') && at(other, 'spec', 'release') !== now);
-      if (late !== undefined)
-        truth.breach('I18', `${nameOf(object)} is to be of ${String(now)} while ${nameOf(late)} is not`);
+      const release = getPath(object, 'spec', 'release');
+      const previousRelease = releaseByUid.get(uid);
+      releaseByUid.set(uid, release);
+      if (type !== 'MODIFIED' || previousRelease === undefined || previousRelease === release) return;
+      const controller = findControllingResource(ctx, object);
+      const components = controller === undefined ? [] : listControlledResources(ctx, controller.cr);
+      const isRollback = String(release) < String(previousRelease);
+      if (isRollback && !isConditionTrue(object, 'Ready')) return;
+      const predecessors = isRollback ? upgradeOrder.slice(position + 1) : upgradeOrder.slice(0, position);
+      const pending = components.find(
+        (other) => predecessors.includes(other.kind ?? '') && getPath(other, 'spec', 'release') !== release,
+      );
+      if (pending !== undefined)
+        ctx.reportViolation(
+          'I18',
+          `${formatKindAndName(object)} is to be of ${String(release)} while ${formatKindAndName(pending)} is not`,
+        );
     },
   };
 }

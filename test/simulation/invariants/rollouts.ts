@@ -1,42 +1,59 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
 import { Annotation } from '../../../src/machines/engine/annotations.ts';
-import { at, find, kindOf, nameOf, type Check, type Truth } from '../truth.ts';
+import {
+  getPath,
+  findStoredObject,
+  findManagingKind,
+  formatKindAndName,
+  type InvariantChecker,
+  type InvariantContext,
+} from '../truth.ts';
 
-const workloads: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
+const workloadKinds: readonly string[] = ['Deployment', 'StatefulSet', 'DaemonSet'];
 
 /** I3 of what runs for ever: Pods are not restarted for a configuration that is what it was. */
-export function rollouts(truth: Truth): Check {
+export function createRolloutChecker(ctx: InvariantContext): InvariantChecker {
   /** Workload → what its Secrets held when its Pods were last described. */
-  const known = new Map<string, readonly unknown[]>();
+  const secretDataByUid = new Map<string, readonly unknown[]>();
   /** Workload and digest of its configuration that it had once. */
-  const had = new Set<string>();
+  const seenDigests = new Set<string>();
 
   return {
-    changed: ({ type, object, previous }) => {
-      if (!workloads.includes(object.kind ?? '') || type === 'DELETED' || kindOf(truth, object) === undefined) return;
-      const [before, now] = [previous, object].map((one) => at(one, 'spec', 'template'));
-      if (isDeepStrictEqual(before, now)) return;
+    onObjectChanged: ({ type, object, previous }) => {
+      if (
+        !workloadKinds.includes(object.kind ?? '') ||
+        type === 'DELETED' ||
+        findManagingKind(ctx, object) === undefined
+      )
+        return;
+      const [before, after] = [previous, object].map((version) => getPath(version, 'spec', 'template'));
+      if (isDeepStrictEqual(before, after)) return;
       const { uid = '' } = object.metadata;
-      const held = secretsOf(truth, object);
-      const digest = `${uid} ${String(at(now, 'metadata', 'annotations', Annotation.config))}`;
+      const secretData = secretsOf(ctx, object);
+      const digest = `${uid} ${String(getPath(after, 'metadata', 'annotations', Annotation.config))}`;
       // A description that arrives late finds the Secret as it was before: then it is taken back too.
-      const isBack = truth.isRestless && had.has(digest);
-      had.add(digest);
-      const isSame = isDeepStrictEqual(known.get(uid), held) && !truth.isPerson();
-      if (isSame && !isBack && isDeepStrictEqual(withoutDigest(before), withoutDigest(now)))
-        truth.breach('I3', `${nameOf(object)} restarts its Pods, though its configuration is what it was`);
-      known.set(uid, held);
+      const isReverted = ctx.ignoreGenerations && seenDigests.has(digest);
+      seenDigests.add(digest);
+      const isSame = isDeepStrictEqual(secretDataByUid.get(uid), secretData) && !ctx.isUserWrite();
+      if (isSame && !isReverted && isDeepStrictEqual(withoutDigest(before), withoutDigest(after)))
+        ctx.reportViolation(
+          'I3',
+          `${formatKindAndName(object)} restarts its Pods, though its configuration is what it was`,
+        );
+      secretDataByUid.set(uid, secretData);
     },
   };
 }
 
-function secretsOf(truth: Truth, workload: KubeObject): readonly unknown[] {
-  const volumes = (at(workload, 'spec', 'template', 'spec', 'volumes') ?? []) as { secret?: { secretName: string } }[];
+function secretsOf(ctx: InvariantContext, workload: KubeObject): readonly unknown[] {
+  const volumes = (getPath(workload, 'spec', 'template', 'spec', 'volumes') ?? []) as {
+    secret?: { secretName: string };
+  }[];
   return volumes.flatMap(({ secret }) =>
     secret === undefined
       ? []
-      : [find(truth, Builtin.Secret, workload.metadata.namespace ?? '', secret.secretName)?.['data']],
+      : [findStoredObject(ctx, Builtin.Secret, workload.metadata.namespace ?? '', secret.secretName)?.['data']],
   );
 }
 

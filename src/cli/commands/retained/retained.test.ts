@@ -1,103 +1,109 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { cliFor } from '../../../../test/support/cli.ts';
-import { isReady, keystoneStack, namespace, readyCloud, type TestCloud } from '../../../../test/support/cloud.ts';
+import { createTestCli } from '../../../../test/support/cli.ts';
+import {
+  isReady,
+  keystoneStack,
+  namespace,
+  createReadyCluster,
+  type TestCluster,
+} from '../../../../test/support/cloud.ts';
 import { mentioning, mentions } from '../../../../test/support/messages.ts';
 import { Builtin } from '../../../kube/object.ts';
 import type { Operator } from '../../../runtime/operator.ts';
-import type { Cli } from '../../cli.ts';
-import { run } from '../../run.ts';
+import type { CliEnvironment } from '../../cli.ts';
+import { runCli } from '../../run.ts';
 
-let cloud: TestCloud;
+let cloud: TestCluster;
 let operator: Operator;
 let out: string;
 let err: string;
-let asked: string[];
+let questions: string[];
 /** What happens while the question stands; resolves to the answer. */
-let answer: () => Promise<boolean>;
-let cli: Cli;
+let answerPrompt: () => Promise<boolean>;
+let cli: CliEnvironment;
 
 beforeEach(async () => {
-  cloud = await readyCloud(keystoneStack);
-  answer = () => Promise.resolve(false);
-  cli = cliFor({ client: cloud.admin, clock: cloud.clock, namespace }, (text) => void (out += text), {
-    ask: (question) => {
-      asked.push(question);
-      return answer();
+  cloud = await createReadyCluster(keystoneStack);
+  answerPrompt = () => Promise.resolve(false);
+  cli = createTestCli({ client: cloud.admin, clock: cloud.clock, namespace }, (text) => void (out += text), {
+    prompt: (question) => {
+      questions.push(question);
+      return answerPrompt();
     },
-    complain: (text) => void (err += text),
+    printError: (text) => void (err += text),
   });
   operator = await cloud.start();
 });
 
-async function say(...args: string[]): Promise<number> {
-  [out, err, asked] = ['', '', []];
+async function runRetained(...args: string[]): Promise<number> {
+  [out, err, questions] = ['', '', []];
   let code: number | undefined;
-  const ended = run(['retained', ...args], cli).then((result) => (code = result));
-  await cloud.clock.until(() => code !== undefined, 600_000);
-  return ended;
+  const finished = runCli(['retained', ...args], cli).then((result) => (code = result));
+  await cloud.clock.advanceUntil(() => code !== undefined, 600_000);
+  return finished;
 }
 
-async function remove(kind: string): Promise<void> {
+async function deleteResource(kind: string): Promise<void> {
   const name = kind.toLowerCase();
   await cloud.admin.delete(cloud.typeOf(kind), { namespace, name });
-  expect(await cloud.clock.until(() => cloud.cr(kind, name) === undefined)).toBe(true);
+  expect(await cloud.clock.advanceUntil(() => cloud.cr(kind, name) === undefined)).toBe(true);
   // What it had running goes by its owner.
   await cloud.clock.advance(30_000);
 }
 
-const names = (): string[] =>
+const dataObjectNames = (): string[] =>
   [Builtin.Secret, Builtin.PersistentVolumeClaim]
     .flatMap((type) => cloud.world.api.store.list(type, namespace))
     .map(({ metadata }) => metadata.name);
 
 describe('kubectl openstack retained', () => {
   it('tells what is left, whose it was, how large it is and how old', async () => {
-    expect(await say()).toBe(0);
+    expect(await runRetained()).toBe(0);
     expect(out).not.toMatch(/(Secret|PersistentVolumeClaim)\//);
-    await remove('Keystone');
-    await remove('MariaDB');
+    await deleteResource('Keystone');
+    await deleteResource('MariaDB');
     // A running operator would list every kind again hundreds of times in three days.
     operator.kill();
     await cloud.clock.advance(3 * 86_400_000);
-    expect(await say()).toBe(0);
+    expect(await runRetained()).toBe(0);
     expect(out).toMatch(/^MariaDB\/mariadb +PersistentVolumeClaim\/data-mariadb-0 +\d+Gi +3d/m);
     expect(out).toMatch(/^Keystone\/keystone +Secret\/keystone-fernet-keys +\d+ B +3d/m);
     expect(out).not.toContain('emcached');
-    expect(await say('mariadb/mariadb', '-o', 'json')).toBe(0);
+    expect(await runRetained('mariadb/mariadb', '-o', 'json')).toBe(0);
     const { items } = JSON.parse(out) as { items: { owner: string }[] };
     expect(new Set(items.map(({ owner }) => owner))).toEqual(new Set(['MariaDB/mariadb']));
   });
 
   it('deletes what was of the resource that is named, after it has said what is lost', async () => {
-    await remove('Keystone');
-    const before = names();
-    expect(await say('--delete', 'keystone/keystone')).toBe(1);
+    await deleteResource('Keystone');
+    const before = dataObjectNames();
+    expect(await runRetained('--delete', 'keystone/keystone')).toBe(1);
     expect(out).toMatch(/keystone-fernet-keys \(\d+ B\)/);
     expect(err).toContain('--yes');
-    expect(names()).toEqual(before);
-    answer = () => Promise.resolve(true);
-    expect(await say('--delete', 'keystone/keystone')).toBe(0);
-    expect(asked).toEqual([mentioning(before.length - names().length)]);
-    expect(names().filter((name) => name.startsWith('keystone'))).toEqual([]);
-    expect(names()).toContain('data-mariadb-0');
+    expect(dataObjectNames()).toEqual(before);
+    answerPrompt = () => Promise.resolve(true);
+    expect(await runRetained('--delete', 'keystone/keystone')).toBe(0);
+    expect(questions).toEqual([mentioning(before.length - dataObjectNames().length)]);
+    expect(dataObjectNames().filter((name) => name.startsWith('keystone'))).toEqual([]);
+    expect(dataObjectNames()).toContain('data-mariadb-0');
     expect(isReady(cloud.cr('MariaDB', 'mariadb'))).toBe(true);
   });
 
   it('deletes nothing of a resource that is there, or that nobody named', async () => {
-    const before = names();
-    expect(await say('--delete', 'keystone/keystone', '--yes')).toBe(3);
+    const before = dataObjectNames();
+    expect(await runRetained('--delete', 'keystone/keystone', '--yes')).toBe(3);
     expect(err).toContain('Keystone/keystone');
-    await remove('Keystone');
-    expect(await say('--delete', '--yes')).toBe(3);
+    await deleteResource('Keystone');
+    expect(await runRetained('--delete', '--yes')).toBe(3);
     expect(err).toMatch(mentions('KIND/NAME', 'Keystone/keystone'));
-    expect(await say('--delete', 'keystone/keystone', '--yes', '-A')).toBe(3);
+    expect(await runRetained('--delete', 'keystone/keystone', '--yes', '-A')).toBe(3);
     expect(err).toContain('--delete');
-    expect(names().length).toBeGreaterThan(0);
-    expect(before).toEqual(expect.arrayContaining(names()));
+    expect(dataObjectNames().length).toBeGreaterThan(0);
+    expect(before).toEqual(expect.arrayContaining(dataObjectNames()));
   });
 
   it('leaves all of a resource of which another, or a Pod of anybody, has a part in use', async () => {
-    await remove('Keystone');
+    await deleteResource('Keystone');
     const containers = [{ name: 'main', image: 'backup:1' }];
     const volumes = [{ name: 'keys', secret: { secretName: 'keystone-fernet-keys' } }];
     await cloud.admin.create(Builtin.Pod, {
@@ -107,14 +113,14 @@ describe('kubectl openstack retained', () => {
       spec: { containers, volumes },
     });
     await cloud.apply('Keystone', 'second', { adminPasswordSecretName: 'keystone-admin-password' });
-    expect(await say('--delete', 'keystone/keystone', '--yes')).toBe(1);
+    expect(await runRetained('--delete', 'keystone/keystone', '--yes')).toBe(1);
     for (const secret of ['fernet-keys', 'admin-password', 'db-password']) {
       expect(out).toMatch(
         new RegExp(`Secret/keystone-${secret} .*Keystone/second.*\\b1\\b|Secret/keystone-${secret} .*Pod/backup`, 'm'),
       );
-      expect(names()).toContain(`keystone-${secret}`);
+      expect(dataObjectNames()).toContain(`keystone-${secret}`);
     }
-    expect([asked, err]).toEqual([[], expect.not.stringContaining('--yes')]);
+    expect([questions, err]).toEqual([[], expect.not.stringContaining('--yes')]);
   });
 
   it('keeps the claims of a StatefulSet that was orphaned, also while it has no Pods', async () => {
@@ -124,23 +130,23 @@ describe('kubectl openstack retained', () => {
       { propagationPolicy: 'Orphan' },
     );
     await cloud.admin.delete(cloud.typeOf('MariaDB'), { namespace, name: 'mariadb' }, { propagationPolicy: 'Orphan' });
-    expect(await cloud.clock.until(() => cloud.cr('MariaDB', 'mariadb') === undefined)).toBe(true);
-    const set = { namespace, name: 'mariadb' };
-    await cloud.admin.mergePatch(Builtin.StatefulSet, set, { spec: { replicas: 0 } });
+    expect(await cloud.clock.advanceUntil(() => cloud.cr('MariaDB', 'mariadb') === undefined)).toBe(true);
+    const statefulSetRef = { namespace, name: 'mariadb' };
+    await cloud.admin.mergePatch(Builtin.StatefulSet, statefulSetRef, { spec: { replicas: 0 } });
     await cloud.clock.advance(60_000);
-    expect(await say('--delete', 'mariadb/mariadb', '--yes')).toBe(1);
+    expect(await runRetained('--delete', 'mariadb/mariadb', '--yes')).toBe(1);
     expect(out).toMatch(/PersistentVolumeClaim\/data-mariadb-0 .* StatefulSet\/mariadb$/m);
-    expect(names()).toContain('data-mariadb-0');
+    expect(dataObjectNames()).toContain('data-mariadb-0');
   });
 
   it('does not take from a resource that was made while it asked', async () => {
-    await remove('Keystone');
-    const before = names();
-    answer = async () => {
+    await deleteResource('Keystone');
+    const before = dataObjectNames();
+    answerPrompt = async () => {
       await cloud.apply('Keystone', 'keystone');
       return true;
     };
-    expect(await say('--delete', 'keystone/keystone')).toBe(1);
-    expect(names()).toEqual(expect.arrayContaining(before));
+    expect(await runRetained('--delete', 'keystone/keystone')).toBe(1);
+    expect(dataObjectNames()).toEqual(expect.arrayContaining(before));
   });
 });

@@ -2,24 +2,30 @@ import { Argument, Option } from 'commander';
 import type { KubeClient } from '../../../kube/client.ts';
 import { isApiError } from '../../../kube/errors.ts';
 import { Builtin, type KubeObject, refOf } from '../../../kube/object.ts';
-import { plain } from '../../../kube/plain.ts';
-import type { Kind } from '../../../machines/engine/kind.ts';
-import { Misuse } from '../../../misuse.ts';
-import { kindNamed, readCloud, type Entry } from '../../cloud.ts';
+import { sanitizeForTerminal } from '../../../kube/plain.ts';
+import type { KindDefinition } from '../../../machines/engine/kind.ts';
+import { UsageError } from '../../../misuse.ts';
+import { resolveKindName, listCustomResources, type ResourceEntry } from '../../cloud.ts';
 import {
   allNamespacesOption,
   CommandError,
-  confirm,
+  requireConfirmation,
   ExitCode,
   outputOption,
   toJson,
   yesOption,
 } from '../../command.ts';
 import type { CommandContext, CommandDefinition } from '../../command.ts';
-import { plural } from '../../text.ts';
-import { listOurs, ownerOf } from '../../held.ts';
-import { gapText, type Leftover, leftoversText, lossText, wayOut } from './text.ts';
-import { usersIn } from './users.ts';
+import { pluralize } from '../../text.ts';
+import { listManagedObjects, getAnnotatedOwner } from '../../held.ts';
+import {
+  formatNothingToDeleteError,
+  type RetainedObject,
+  formatRetainedObjectsTable,
+  formatDataLossWarning,
+  retainedObjectsHint,
+} from './text.ts';
+import { listDataConsumers } from './users.ts';
 
 interface Flags {
   readonly output: 'text' | 'json';
@@ -57,61 +63,64 @@ export const retainedCommand: CommandDefinition<Flags> = {
   run: listOrDelete,
 };
 
-async function listOrDelete(job: CommandContext, flags: Flags): Promise<number> {
-  const { cli, namespace, args } = job;
+async function listOrDelete(context: CommandContext, flags: Flags): Promise<number> {
+  const { cli, namespace, args } = context;
   if (flags.delete && namespace === undefined)
-    throw new Misuse('--delete cannot be combined with --all-namespaces. Use -n NAMESPACE.');
-  const owners = args.map((word) => ownerIn(cli.kinds, word));
-  const all = await read(job);
-  const found = all.filter(({ of }) => owners.length === 0 || owners.includes(of ?? ''));
-  if (flags.delete) return remove(job, flags.yes, owners, found, all);
-  const items = found.map(({ object: { kind, metadata }, of, ...rest }) => ({
+    throw new UsageError('--delete cannot be combined with --all-namespaces. Use -n NAMESPACE.');
+  const owners = args.map((arg) => parseOwnerArgument(cli.kinds, arg));
+  const all = await listRetainedObjects(context);
+  const selected = all.filter(({ formerOwner }) => owners.length === 0 || owners.includes(formerOwner ?? ''));
+  if (flags.delete) return deleteRetainedObjects(context, flags.yes, owners, selected, all);
+  const items = selected.map(({ object: { kind, metadata }, formerOwner, ...rest }) => ({
     namespace: metadata.namespace,
     kind,
     name: metadata.name,
     creationTimestamp: metadata.creationTimestamp,
-    owner: of,
+    owner: formerOwner,
     ...rest,
   }));
-  const text = (): string => leftoversText(found, cli.clock.now(), namespace) + (found.length === 0 ? '' : wayOut);
+  const text = (): string =>
+    formatRetainedObjectsTable(selected, cli.clock.now(), namespace) +
+    (selected.length === 0 ? '' : retainedObjectsHint);
   cli.print(flags.output === 'json' ? toJson({ items }) : text());
   return ExitCode.success;
 }
 
 /** Deletes what is still left after it was agreed to: a resource that was made meanwhile has taken its own back. */
-async function remove(
-  job: CommandContext,
+async function deleteRetainedObjects(
+  context: CommandContext,
   isConfirmed: boolean,
   owners: readonly string[],
-  found: readonly Leftover[],
-  all: readonly Leftover[],
+  selected: readonly RetainedObject[],
+  all: readonly RetainedObject[],
 ): Promise<number> {
-  const { cli, client, namespace } = job;
-  const missing = owners.filter((owner) => !found.some(({ of }) => of === owner));
-  if (owners.length === 0 || missing.length > 0) throw new Misuse(gapText(missing, all));
-  const free = found.filter(({ usedBy }) => usedBy.length === 0);
-  cli.print(leftoversText(found, cli.clock.now(), namespace));
-  if (free.length === 0)
+  const { cli, client, namespace } = context;
+  const missing = owners.filter((owner) => !selected.some(({ formerOwner }) => formerOwner === owner));
+  if (owners.length === 0 || missing.length > 0) throw new UsageError(formatNothingToDeleteError(missing, all));
+  const unused = selected.filter(({ usedBy }) => usedBy.length === 0);
+  cli.print(formatRetainedObjectsTable(selected, cli.clock.now(), namespace));
+  if (unused.length === 0)
     throw new CommandError(
       'Nothing was deleted, because all of the listed Secrets and PersistentVolumeClaims are still in use.',
       ExitCode.incomplete,
     );
-  cli.print(lossText(free));
-  await confirm(cli, isConfirmed, `Permanently delete ${plural(free.length, 'object')}?`);
-  const still = new Set(
-    (await read(job)).filter(({ usedBy }) => usedBy.length === 0).map(({ object }) => uidOf(object)),
+  cli.print(formatDataLossWarning(unused));
+  await requireConfirmation(cli, isConfirmed, `Permanently delete ${pluralize(unused.length, 'object')}?`);
+  const stillUnusedUids = new Set(
+    (await listRetainedObjects(context)).filter(({ usedBy }) => usedBy.length === 0).map(({ object }) => uidOf(object)),
   );
-  const gone = free.filter(({ object }) => still.has(uidOf(object)));
-  for (const { object } of gone) {
-    await removeOne(client, object);
-    cli.print(plain(`${object.kind}/${object.metadata.name} deleted\n`));
+  const toDelete = unused.filter(({ object }) => stillUnusedUids.has(uidOf(object)));
+  for (const { object } of toDelete) {
+    await deleteObject(client, object);
+    cli.print(sanitizeForTerminal(`${object.kind}/${object.metadata.name} deleted\n`));
   }
-  const kept = found.length - gone.length;
-  if (kept > 0) throw new CommandError(`Skipped ${plural(kept, 'object')} in use.`, ExitCode.incomplete);
+  const skippedCount = selected.length - toDelete.length;
+  if (skippedCount > 0)
+    throw new CommandError(`Skipped ${pluralize(skippedCount, 'object')} in use.`, ExitCode.incomplete);
   return ExitCode.success;
 }
 
-async function removeOne(client: KubeClient, object: KubeObject): Promise<void> {
+async function deleteObject(client: KubeClient, object: KubeObject): Promise<void> {
   const type = dataTypes.find(({ kind }) => kind === object.kind);
   if (type === undefined) return;
   try {
@@ -124,35 +133,42 @@ async function removeOne(client: KubeClient, object: KubeObject): Promise<void> 
 
 const dataTypes = [Builtin.Secret, Builtin.PersistentVolumeClaim];
 
-async function read({ client, cli, namespace }: CommandContext): Promise<Leftover[]> {
-  const entries = await readCloud(client, cli.kinds, namespace);
-  const lists = await Promise.all(dataTypes.map((type) => listOurs(client, type, namespace, sizeOf)));
-  const left = lists.flat().filter((object) => isLeft(object, entries));
-  const places = [...new Set(left.map(({ metadata }) => metadata.namespace ?? ''))];
-  const users = new Map(
-    await Promise.all(places.map(async (place) => [place, await usersIn(client, place, entries)] as const)),
+async function listRetainedObjects({ client, cli, namespace }: CommandContext): Promise<RetainedObject[]> {
+  const entries = await listCustomResources(client, cli.kinds, namespace);
+  const lists = await Promise.all(dataTypes.map((type) => listManagedObjects(client, type, namespace, describeSize)));
+  const retained = lists.flat().filter((object) => isRetained(object, entries));
+  const namespaces = [...new Set(retained.map(({ metadata }) => metadata.namespace ?? ''))];
+  const consumersByNamespace = new Map(
+    await Promise.all(
+      namespaces.map(
+        async (objectNamespace) =>
+          [objectNamespace, await listDataConsumers(client, objectNamespace, entries)] as const,
+      ),
+    ),
   );
   // Passwords, keys and volumes of one resource are of no use without each other.
-  const groupOf = (object: KubeObject): string => {
-    const of = ownerOf(object);
-    return of === undefined ? uidOf(object) : `${object.metadata.namespace}/${of}`;
+  const groupKey = (object: KubeObject): string => {
+    const owner = getAnnotatedOwner(object);
+    return owner === undefined ? uidOf(object) : `${object.metadata.namespace}/${owner}`;
   };
-  const usersOf = (object: KubeObject): string[] =>
-    (users.get(object.metadata.namespace ?? '') ?? []).filter(({ has }) => has(object)).map(({ name }) => name);
+  const consumerNames = (object: KubeObject): string[] =>
+    (consumersByNamespace.get(object.metadata.namespace ?? '') ?? [])
+      .filter(({ usesObject }) => usesObject(object))
+      .map(({ name }) => name);
   const usedBy = new Map(
-    [...Map.groupBy(left, groupOf)].map(([group, all]) => [group, [...new Set(all.flatMap(usersOf))]]),
+    [...Map.groupBy(retained, groupKey)].map(([group, all]) => [group, [...new Set(all.flatMap(consumerNames))]]),
   );
-  return left.map((object) => ({
+  return retained.map((object) => ({
     object: { apiVersion: object.apiVersion, kind: object.kind, metadata: object.metadata },
-    of: ownerOf(object),
+    formerOwner: getAnnotatedOwner(object),
     size: String(object['size']),
-    usedBy: usedBy.get(groupOf(object)) ?? [],
+    usedBy: usedBy.get(groupKey(object)) ?? [],
   }));
 }
 
-function isLeft(object: KubeObject, entries: readonly Entry[]): boolean {
+function isRetained(object: KubeObject, entries: readonly ResourceEntry[]): boolean {
   const { ownerReferences = [], namespace } = object.metadata;
-  const owner = ownerOf(object);
+  const owner = getAnnotatedOwner(object);
   return (
     ownerReferences.length === 0 &&
     !entries.some(({ summary }) => summary.namespace === namespace && `${summary.kind}/${summary.name}` === owner)
@@ -160,8 +176,8 @@ function isLeft(object: KubeObject, entries: readonly Entry[]): boolean {
 }
 
 /** Of a claim what its volume has, of a Secret what is in it. */
-function sizeOf(object: KubeObject): { size: string } {
-  const { status, spec, data = {} } = object as Sized;
+function describeSize(object: KubeObject): { size: string } {
+  const { status, spec, data = {} } = object as SizeFields;
   if (object.kind !== 'Secret' && data !== undefined && spec !== undefined) {
     return { size: status?.capacity?.storage ?? spec.resources?.requests?.storage ?? '' };
   }
@@ -169,20 +185,20 @@ function sizeOf(object: KubeObject): { size: string } {
   return { size: `${bytes} B` };
 }
 
-interface Sized {
+interface SizeFields {
   readonly data?: Readonly<Record<string, string>>;
   readonly spec?: { readonly resources?: { readonly requests?: { readonly storage?: string } } };
   readonly status?: { readonly capacity?: { readonly storage?: string } };
 }
 
 /** `keystone/main` as `Keystone/main`. */
-function ownerIn(kinds: readonly Kind[], word: string): string {
-  const [kind = '', name = ''] = word.split('/');
+function parseOwnerArgument(kinds: readonly KindDefinition[], arg: string): string {
+  const [kind = '', name = ''] = arg.split('/');
   if (name === '')
-    throw new Misuse(
-      `'${word}' is not in the form KIND/NAME. Specify the deleted custom resource, such as glance/cloud-glance.`,
+    throw new UsageError(
+      `'${arg}' is not in the form KIND/NAME. Specify the deleted custom resource, such as glance/cloud-glance.`,
     );
-  return `${kindNamed(kinds, kind).declaration.kind}/${name}`;
+  return `${resolveKindName(kinds, kind).declaration.kind}/${name}`;
 }
 
 function uidOf({ metadata }: KubeObject): string {

@@ -1,31 +1,35 @@
 import type { KubeObject } from '../../../kube/object.ts';
-import { plain } from '../../../kube/plain.ts';
-import { span, table } from '../../text.ts';
+import { sanitizeForTerminal } from '../../../kube/plain.ts';
+import { formatDuration, formatTable } from '../../text.ts';
 
 /** A Secret or a claim that a deleted resource has left behind. */
-export interface Leftover {
+export interface RetainedObject {
   readonly object: KubeObject;
   /** Whose it says it was, as `Kind/name`. */
-  readonly of: string | undefined;
+  readonly formerOwner: string | undefined;
   readonly size: string;
   /** What is there and names it: as long as that is so it stays. */
   readonly usedBy: readonly string[];
 }
 
 /** What is left, whose it was, and who has it in use. */
-export function leftoversText(left: readonly Leftover[], now: number, namespace: string | undefined): string {
-  if (left.length === 0) return 'No retained objects found.\n';
-  const rows = left
+export function formatRetainedObjectsTable(
+  retained: readonly RetainedObject[],
+  now: number,
+  namespace: string | undefined,
+): string {
+  if (retained.length === 0) return 'No retained objects found.\n';
+  const rows = retained
     .toSorted(byOwner)
-    .map(({ object: { kind, metadata }, of, size, usedBy }) => [
+    .map(({ object: { kind, metadata }, formerOwner, size, usedBy }) => [
       ...(namespace === undefined ? [metadata.namespace ?? ''] : []),
-      of ?? '<unknown>',
+      formerOwner ?? '<unknown>',
       `${kind}/${metadata.name}`,
       size,
-      metadata.creationTimestamp === undefined ? '' : span(now - Date.parse(metadata.creationTimestamp)),
+      metadata.creationTimestamp === undefined ? '' : formatDuration(now - Date.parse(metadata.creationTimestamp)),
       usedBy.length > 2 ? `${usedBy.slice(0, 2).join(', ')} and ${usedBy.length - 2} more` : usedBy.join(', '),
     ]);
-  const head = [
+  const header = [
     ...(namespace === undefined ? ['NAMESPACE'] : []),
     'FORMER OWNER',
     'OBJECT',
@@ -33,17 +37,19 @@ export function leftoversText(left: readonly Leftover[], now: number, namespace:
     'AGE',
     'IN USE BY',
   ];
-  return table([head, ...rows]);
+  return formatTable([header, ...rows]);
 }
 
-export const wayOut =
+export const retainedObjectsHint =
   '\nIf you recreate a deleted custom resource with the same kind and name, it reuses its retained objects.\nTo delete the objects permanently, run: kubectl openstack retained --delete KIND/NAME\n';
 
 /** What nobody will ever have again. */
-export function lossText(free: readonly Leftover[]): string {
-  const named = (wanted: string): string[] =>
-    free.flatMap(({ object: { kind, metadata }, size }) => (kind === wanted ? [`${metadata.name} (${size})`] : []));
-  const [claims, secrets] = [named('PersistentVolumeClaim'), named('Secret')];
+export function formatDataLossWarning(toDelete: readonly RetainedObject[]): string {
+  const describeKind = (objectKind: string): string[] =>
+    toDelete.flatMap(({ object: { kind, metadata }, size }) =>
+      kind === objectKind ? [`${metadata.name} (${size})`] : [],
+    );
+  const [claims, secrets] = [describeKind('PersistentVolumeClaim'), describeKind('Secret')];
   const lines = [
     ...(claims.length === 0 ? [] : [`Warning: This deletes all data on the volumes ${claims.join(', ')}.`]),
     ...(secrets.length === 0
@@ -52,22 +58,22 @@ export function lossText(free: readonly Leftover[]): string {
           `Warning: This deletes the passwords and keys in ${secrets.join(', ')}. Data that is encrypted with these keys becomes unreadable, even in backups.`,
         ]),
   ];
-  return plain(lines.map((line) => `${line}\n`).join(''));
+  return sanitizeForTerminal(lines.map((line) => `${line}\n`).join(''));
 }
 
 /** Why nothing can be deleted as it was asked for. */
-export function gapText(missing: readonly string[], all: readonly Leftover[]): string {
-  const owners = [...new Set(all.flatMap(({ of }) => of ?? []))].sort();
-  const rest =
+export function formatNothingToDeleteError(missingOwners: readonly string[], all: readonly RetainedObject[]): string {
+  const owners = [...new Set(all.flatMap(({ formerOwner }) => formerOwner ?? []))].sort();
+  const hint =
     owners.length === 0
       ? 'This namespace has no Secrets or volumes that were retained from deleted custom resources.'
       : `Retained objects exist for: ${owners.join(', ')}.`;
-  if (missing.length === 0) return `--delete requires the KIND/NAME of a deleted custom resource. ${rest}`;
-  return `Found nothing to delete for ${missing.join(', ')}. Either the custom resource still exists, or it left no Secrets or volumes behind. ${rest}`;
+  if (missingOwners.length === 0) return `--delete requires the KIND/NAME of a deleted custom resource. ${hint}`;
+  return `Found nothing to delete for ${missingOwners.join(', ')}. Either the custom resource still exists, or it left no Secrets or volumes behind. ${hint}`;
 }
 
-function byOwner(a: Leftover, b: Leftover): number {
-  const key = ({ object: { kind, metadata }, of = '' }: Leftover): string =>
-    [metadata.namespace, of, kind, metadata.name].join('/');
-  return key(a) < key(b) ? -1 : 1;
+function byOwner(a: RetainedObject, b: RetainedObject): number {
+  const sortKey = ({ object: { kind, metadata }, formerOwner = '' }: RetainedObject): string =>
+    [metadata.namespace, formerOwner, kind, metadata.name].join('/');
+  return sortKey(a) < sortKey(b) ? -1 : 1;
 }

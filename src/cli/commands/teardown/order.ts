@@ -1,33 +1,37 @@
-import { isMadeBy } from '../../../web/made.ts';
-import { usesOf } from '../../answers.ts';
-import type { Entry } from '../../cloud.ts';
+import { isControlledBy } from '../../../web/made.ts';
+import { listDependencyRefs } from '../../answers.ts';
+import type { ResourceEntry } from '../../cloud.ts';
 
 /** A resource that nobody made, and all that it is made of. */
-export interface Group {
-  readonly root: Entry;
-  readonly members: readonly Entry[];
+export interface TeardownGroup {
+  readonly root: ResourceEntry;
+  readonly members: readonly ResourceEntry[];
 }
 
 /** Those that are deleted by name: what another resource makes goes with that. */
-export function groupsOf(entries: readonly Entry[]): Group[] {
-  const roots = entries.filter((entry) => !entries.some((other) => isMadeBy(entry.cr, other.cr)));
-  return roots.map((root) => ({ root, members: [root, ...madeBy(root, entries)] }));
+export function groupByRootResource(entries: readonly ResourceEntry[]): TeardownGroup[] {
+  const roots = entries.filter((entry) => !entries.some((other) => isControlledBy(entry.cr, other.cr)));
+  return roots.map((root) => ({ root, members: [root, ...listDescendants(root, entries)] }));
 }
 
 /** Groups to which no other refers: they can go now. Where each refers to each, all. */
-export function firstToGo(groups: readonly Group[]): readonly Group[] {
-  const free = groups.filter((group) => !groups.some((other) => other !== group && refersTo(other, group)));
-  return free.length === 0 ? groups : free;
+export function selectDeletableGroups(groups: readonly TeardownGroup[]): readonly TeardownGroup[] {
+  const unreferenced = groups.filter(
+    (group) => !groups.some((other) => other !== group && dependsOnGroup(other, group)),
+  );
+  return unreferenced.length === 0 ? groups : unreferenced;
 }
 
-function madeBy(maker: Entry, entries: readonly Entry[]): Entry[] {
-  return entries.filter((entry) => isMadeBy(entry.cr, maker.cr)).flatMap((entry) => [entry, ...madeBy(entry, entries)]);
+function listDescendants(owner: ResourceEntry, entries: readonly ResourceEntry[]): ResourceEntry[] {
+  return entries
+    .filter((entry) => isControlledBy(entry.cr, owner.cr))
+    .flatMap((entry) => [entry, ...listDescendants(entry, entries)]);
 }
 
-function refersTo(user: Group, used: Group): boolean {
-  return user.members.some((entry) =>
-    usesOf(entry).some(({ kind, name }) =>
-      used.members.some(
+function dependsOnGroup(dependent: TeardownGroup, dependency: TeardownGroup): boolean {
+  return dependent.members.some((entry) =>
+    listDependencyRefs(entry).some(({ kind, name }) =>
+      dependency.members.some(
         ({ summary }) =>
           summary.kind === kind && summary.name === name && summary.namespace === entry.summary.namespace,
       ),

@@ -1,53 +1,53 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { cliFor } from '../../../../test/support/cli.ts';
-import { isReady, namespace, testCloud, type TestCloud } from '../../../../test/support/cloud.ts';
+import { createTestCli } from '../../../../test/support/cli.ts';
+import { isReady, namespace, createTestCluster, type TestCluster } from '../../../../test/support/cloud.ts';
 import { mentioning, mentions } from '../../../../test/support/messages.ts';
 import { ApiError } from '../../../kube/errors.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { kinds } from '../../../machines/index.ts';
-import type { Cli } from '../../cli.ts';
-import { run } from '../../run.ts';
+import type { CliEnvironment } from '../../cli.ts';
+import { runCli } from '../../run.ts';
 
 const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;
 
-let cloud: TestCloud;
+let cloud: TestCluster;
 let out: string;
 let err: string;
-let asked: string[];
-let says: boolean;
-let cli: Cli;
+let questions: string[];
+let isConfirmed: boolean;
+let cli: CliEnvironment;
 
 beforeEach(async () => {
-  cloud = await testCloud();
-  [out, err, asked, says] = ['', '', [], false];
-  cli = cliFor({ client: cloud.admin, clock: cloud.clock, namespace }, (text) => void (out += text), {
-    ask: (question) => {
-      asked.push(question);
-      return Promise.resolve(says);
+  cloud = await createTestCluster();
+  [out, err, questions, isConfirmed] = ['', '', [], false];
+  cli = createTestCli({ client: cloud.admin, clock: cloud.clock, namespace }, (text) => void (out += text), {
+    prompt: (question) => {
+      questions.push(question);
+      return Promise.resolve(isConfirmed);
     },
-    complain: (text) => void (err += text),
+    printError: (text) => void (err += text),
   });
 });
 
 /** Says it, and lets time pass until it has ended. */
-async function say(...args: string[]): Promise<number> {
-  [out, err, asked] = ['', '', []];
+async function runCommand(...args: string[]): Promise<number> {
+  [out, err, questions] = ['', '', []];
   let code: number | undefined;
-  const ended = run(args, cli).then((result) => (code = result));
-  await cloud.clock.until(() => code !== undefined, 7_200_000);
-  return ended;
+  const finished = runCli(args, cli).then((result) => (code = result));
+  await cloud.clock.advanceUntil(() => code !== undefined, 7_200_000);
+  return finished;
 }
 
-async function bringUp(policy: 'Retain' | 'Delete' = 'Retain'): Promise<void> {
+async function deployResources(policy: 'Retain' | 'Delete' = 'Retain'): Promise<void> {
   await cloud.start();
   for (const kind of resources) await cloud.apply(kind, kind.toLowerCase(), { deletionPolicy: policy });
-  expect(await cloud.clock.until(() => resources.every((kind) => isReady(cloud.cr(kind, kind.toLowerCase()))))).toBe(
-    true,
-  );
+  expect(
+    await cloud.clock.advanceUntil(() => resources.every((kind) => isReady(cloud.cr(kind, kind.toLowerCase())))),
+  ).toBe(true);
 }
 
 /** Returns the columns of a resource's row in the table that `uninstall` prints first. */
-function rowOf(resource: string) {
+function findPlanRow(resource: string) {
   const [, policy, deleted, retained] =
     out
       .split('\n')
@@ -58,11 +58,11 @@ function rowOf(resource: string) {
 
 describe('kubectl openstack teardown', () => {
   it('says what goes and what stays of each, and does nothing before somebody says yes', async () => {
-    await bringUp();
-    expect(await say('teardown')).toBe(1);
-    expect(asked).toEqual([mentioning(3)]);
+    await deployResources();
+    expect(await runCommand('teardown')).toBe(1);
+    expect(questions).toEqual([mentioning(3)]);
     expect(err).toContain('--yes');
-    expect(rowOf('Keystone/keystone')).toEqual({
+    expect(findPlanRow('Keystone/keystone')).toEqual({
       policy: 'Retain',
       deleted: expect.not.stringContaining('Secret/'),
       retained: mentioning('Secret/keystone-db-password', 'Secret/keystone-fernet-keys'),
@@ -76,15 +76,15 @@ describe('kubectl openstack teardown', () => {
   });
 
   it('deletes what refers to others before those, tells what is left and how the operator goes', async () => {
-    await bringUp();
+    await deployResources();
     const deleted: string[] = [];
     cloud.world.api.store.subscribe(undefined, ({ type, object, previous }) => {
-      const isMarked = object.metadata.deletionTimestamp !== undefined;
-      if (type !== 'ADDED' && isMarked && previous?.metadata.deletionTimestamp === undefined)
+      const isTerminating = object.metadata.deletionTimestamp !== undefined;
+      if (type !== 'ADDED' && isTerminating && previous?.metadata.deletionTimestamp === undefined)
         if (resources.some((kind) => kind === object.kind)) deleted.push(object.kind);
     });
-    says = true;
-    expect(await say('teardown')).toBe(0);
+    isConfirmed = true;
+    expect(await runCommand('teardown')).toBe(0);
     expect(deleted).toEqual(['Keystone', expect.any(String), expect.any(String)]);
     expect(out).toMatch(/^\d\d:\d\d:\d\d +MariaDB\/mariadb /m);
     expect(out).toMatch(/^ {2}Secret\/keystone-db-password .*Keystone\/keystone$/m);
@@ -92,15 +92,15 @@ describe('kubectl openstack teardown', () => {
     expect(out).not.toContain('Secret/keystone-config');
     expect(out).toMatch(/\n {2}helm uninstall .*kubectl delete -k config\/\n {2}kubectl delete -k crds\/\n/);
     // Once more: there is nothing to be asked, and the same is said of what is left.
-    expect(await say('teardown')).toBe(0);
-    expect([asked, out]).toEqual([[], expect.stringContaining('Secret/keystone-db-password')]);
+    expect(await runCommand('teardown')).toBe(0);
+    expect([questions, out]).toEqual([[], expect.stringContaining('Secret/keystone-db-password')]);
   });
 
   it('with Delete leaves nothing', async () => {
-    await bringUp('Delete');
-    expect(await say('teardown', '--yes')).toBe(0);
-    expect(asked).toEqual([]);
-    expect(rowOf('Keystone/keystone')).toEqual({
+    await deployResources('Delete');
+    expect(await runCommand('teardown', '--yes')).toBe(0);
+    expect(questions).toEqual([]);
+    expect(findPlanRow('Keystone/keystone')).toEqual({
       policy: 'Delete',
       deleted: expect.stringContaining('Secret/keystone-db-password'),
       retained: expect.not.stringContaining('/'),
@@ -112,35 +112,37 @@ describe('kubectl openstack teardown', () => {
     await cloud.start();
     await cloud.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
     await cloud.apply('Keystone', 'second', { mariadbRef: 'cloud-mariadb', memcachedRef: 'cloud-memcached' });
-    expect(await cloud.clock.until(() => isReady(cloud.cr('OpenStackControlPlane', 'cloud')), 3_600_000)).toBe(true);
+    expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('OpenStackControlPlane', 'cloud')), 3_600_000)).toBe(
+      true,
+    );
     const order: string[] = [];
     cloud.world.api.store.subscribe(undefined, ({ type, object }) => {
       if (type === 'DELETED' && (object.metadata.name === 'second' || object.kind === 'OpenStackControlPlane'))
         if (kinds.some(({ declaration }) => declaration.kind === object.kind)) order.push(object.kind);
     });
-    expect(await say('teardown', '-A', '-y')).toBe(0);
+    expect(await runCommand('teardown', '-A', '-y')).toBe(0);
     expect(order).toEqual(['Keystone', 'OpenStackControlPlane']);
     expect(out).toMatch(/^default +OpenStackControlPlane\/cloud +Retain/m);
     expect(out).toMatch(/^default + {2}MariaDB\/cloud-mariadb +Retain/m);
   });
 
   it('says what holds a resource that does not go, and ends after its time', async () => {
-    await bringUp();
+    await deployResources();
     await cloud.admin.mergePatch(
       cloud.typeOf('Memcached'),
       { namespace, name: 'memcached' },
       { metadata: { finalizers: ['openstack.k8s.io/cleanup', 'example.com/backup'] } },
     );
-    expect(await say('teardown', '--yes', '--timeout', '5m')).toBe(1);
+    expect(await runCommand('teardown', '--yes', '--timeout', '5m')).toBe(1);
     expect(out).toMatch(/Memcached\/memcached.*example\.com\/backup/);
     expect(out).not.toContain('kubectl delete -k');
   });
 
   it('does not report a resource as Ready while a foreign finalizer holds it', async () => {
-    await bringUp();
+    await deployResources();
     const metadata = { finalizers: ['openstack.k8s.io/cleanup', 'example.com/backup'] };
     await cloud.admin.mergePatch(cloud.typeOf('Keystone'), { namespace, name: 'keystone' }, { metadata });
-    expect(await say('teardown', '--yes', '--timeout', '1m')).toBe(1);
+    expect(await runCommand('teardown', '--yes', '--timeout', '1m')).toBe(1);
     expect(out).not.toContain('✓ Keystone/keystone');
     expect(isReady(cloud.cr('Keystone', 'keystone'))).toBe(false);
   });
@@ -148,22 +150,22 @@ describe('kubectl openstack teardown', () => {
   it('does not report a terminating resource as Ready while the operator is down', async () => {
     const operator = await cloud.start();
     await cloud.apply('Memcached', 'memcached');
-    expect(await cloud.clock.until(() => isReady(cloud.cr('Memcached', 'memcached')))).toBe(true);
+    expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('Memcached', 'memcached')))).toBe(true);
     operator.kill();
-    expect(await say('teardown', '--yes', '--timeout', '1m')).toBe(1);
+    expect(await runCommand('teardown', '--yes', '--timeout', '1m')).toBe(1);
     expect(out).not.toContain('✓');
   });
 
   it('says that nobody lets go where there is no operator', async () => {
     await cloud.apply('Memcached', 'memcached', {}, { finalizers: ['openstack.k8s.io/cleanup'] });
-    expect(await say('teardown', '--yes', '--timeout', '2m')).toBe(1);
+    expect(await runCommand('teardown', '--yes', '--timeout', '2m')).toBe(1);
     expect(out).toMatch(/Memcached\/memcached.*kubectl get pods -n openstack-operator/);
   });
 
   it('does not tell how the CRDs go while a resource of another namespace is there, or may be', async () => {
-    await bringUp();
+    await deployResources();
     await cloud.admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'other' } });
-    expect(await say('teardown', '-n', 'other')).toBe(0);
+    expect(await runCommand('teardown', '-n', 'other')).toBe(0);
     expect(out).toMatch(
       mentions('MariaDB/default/mariadb', 'Memcached/default/memcached', 'Keystone/default/keystone'),
     );
@@ -173,14 +175,14 @@ describe('kubectl openstack teardown', () => {
         ? Promise.reject(new ApiError('Forbidden', 'not of the whole cluster'))
         : cloud.admin.list(type, options);
     cli = { ...cli, connect: () => Promise.resolve({ client: { ...cloud.admin, list }, namespace: 'other' }) };
-    expect(await say('teardown')).toBe(0);
+    expect(await runCommand('teardown')).toBe(0);
     expect(out).not.toContain('MariaDB/');
     expect(out).not.toContain('kubectl delete -k');
   });
 
   it('is of a namespace, not of one resource', async () => {
     await cloud.apply('Keystone', 'keystone');
-    expect(await say('teardown', 'keystone/keystone', '--yes')).toBe(3);
+    expect(await runCommand('teardown', 'keystone/keystone', '--yes')).toBe(3);
     expect(err).toContain('teardown --help');
     expect(cloud.cr('Keystone', 'keystone')?.metadata.deletionTimestamp).toBeUndefined();
   });

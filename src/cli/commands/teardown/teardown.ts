@@ -1,16 +1,21 @@
 import type { KubeClient } from '../../../kube/client.ts';
 import { isApiError } from '../../../kube/errors.ts';
 import { refOf } from '../../../kube/object.ts';
-import { plain } from '../../../kube/plain.ts';
+import { sanitizeForTerminal } from '../../../kube/plain.ts';
 import { sleep } from '../../../kube/ports.ts';
-import { keyFor } from '../../../web/keys.ts';
-import { readCloud, type Entry } from '../../cloud.ts';
-import { ownerlessIn } from '../../held.ts';
-import { firstToGo, groupsOf, type Group } from './order.ts';
-import { allNamespacesOption, confirm, ExitCode, timeoutOption, yesOption } from '../../command.ts';
+import { formatResourceKey } from '../../../web/keys.ts';
+import { listCustomResources, type ResourceEntry } from '../../cloud.ts';
+import { listOwnerlessManagedObjects } from '../../held.ts';
+import { selectDeletableGroups, groupByRootResource, type TeardownGroup } from './order.ts';
+import { allNamespacesOption, requireConfirmation, ExitCode, timeoutOption, yesOption } from '../../command.ts';
 import type { CommandContext, CommandDefinition } from '../../command.ts';
-import { changesText, plural } from '../../text.ts';
-import { heldText, leftText, planText, removalText } from './text.ts';
+import { formatStatusChanges, pluralize } from '../../text.ts';
+import {
+  formatBlockedDeletion,
+  formatRetainedAfterTeardown,
+  formatTeardownPlan,
+  formatUninstallInstructions,
+} from './text.ts';
 
 interface Flags {
   readonly yes: boolean;
@@ -32,50 +37,54 @@ export const teardownCommand: CommandDefinition<Flags> = {
   run: tearDown,
 };
 
-async function tearDown(job: CommandContext, { yes, timeout }: Flags): Promise<number> {
-  const { cli, client, namespace } = job;
-  const entries = await readCloud(client, cli.kinds, namespace);
+async function tearDown(context: CommandContext, { yes, timeout }: Flags): Promise<number> {
+  const { cli, client, namespace } = context;
+  const entries = await listCustomResources(client, cli.kinds, namespace);
   if (entries.length > 0) {
-    const ownerless = await ownerlessIn(client, namespace);
-    cli.print(planText(groupsOf(entries), ownerless, namespace));
-    await confirm(cli, yes, `Delete ${plural(entries.length, 'resource')}?`);
-    const left = await clear(job, entries, timeout);
-    if (left.length > 0) {
-      cli.print(left.map(heldText).join(''));
-      return left.some(({ summary }) => summary.stalled) ? ExitCode.failing : ExitCode.incomplete;
+    const ownerless = await listOwnerlessManagedObjects(client, namespace);
+    cli.print(formatTeardownPlan(groupByRootResource(entries), ownerless, namespace));
+    await requireConfirmation(cli, yes, `Delete ${pluralize(entries.length, 'resource')}?`);
+    const remaining = await deleteInOrder(context, entries, timeout);
+    if (remaining.length > 0) {
+      cli.print(remaining.map(formatBlockedDeletion).join(''));
+      return remaining.some(({ summary }) => summary.stalled) ? ExitCode.failing : ExitCode.incomplete;
     }
   }
-  cli.print(leftText(await ownerlessIn(client, namespace), namespace));
-  cli.print(removalText(await others(job)));
+  cli.print(formatRetainedAfterTeardown(await listOwnerlessManagedObjects(client, namespace), namespace));
+  cli.print(formatUninstallInstructions(await listRemainingResources(context)));
   return ExitCode.success;
 }
 
 /** Deletes, and tells of each change until all are gone or it has taken too long; resolves to those that are still there. */
-async function clear(job: CommandContext, first: readonly Entry[], limitMs: number): Promise<readonly Entry[]> {
-  const { cli, client, namespace } = job;
-  const wanted = new Set(groupsOf(first).map(({ root }) => root.cr.metadata.uid));
-  const end = cli.clock.monotonic() + limitMs;
-  let before = first;
-  for (let now = first; ;) {
+async function deleteInOrder(
+  context: CommandContext,
+  confirmed: readonly ResourceEntry[],
+  timeoutMs: number,
+): Promise<readonly ResourceEntry[]> {
+  const { cli, client, namespace } = context;
+  const confirmedUids = new Set(groupByRootResource(confirmed).map(({ root }) => root.cr.metadata.uid));
+  const deadline = cli.clock.monotonic() + timeoutMs;
+  let previous = confirmed;
+  for (let current = confirmed; ;) {
     // What was made since is not what the person was shown.
-    const groups = groupsOf(now);
-    const open = groups.filter(({ root }) => wanted.has(root.cr.metadata.uid));
-    if (open.length === 0) return [];
-    if (cli.clock.monotonic() > end) return open.flatMap(({ members }) => members);
-    for (const { root } of firstToGo(open).filter(isUntouched)) await remove(client, root);
+    const groups = groupByRootResource(current);
+    const pending = groups.filter(({ root }) => confirmedUids.has(root.cr.metadata.uid));
+    if (pending.length === 0) return [];
+    if (cli.clock.monotonic() > deadline) return pending.flatMap(({ members }) => members);
+    for (const { root } of selectDeletableGroups(pending).filter(isNotTerminating)) await deleteResource(client, root);
     await sleep(cli.clock, 1000);
-    now = await readCloud(client, cli.kinds, namespace);
-    cli.print(changesText(before, now, cli.clock.now(), namespace === undefined));
-    before = now;
+    current = await listCustomResources(client, cli.kinds, namespace);
+    cli.print(formatStatusChanges(previous, current, cli.clock.now(), namespace === undefined));
+    previous = current;
   }
 }
 
-function isUntouched({ root }: Group): boolean {
+function isNotTerminating({ root }: TeardownGroup): boolean {
   return root.cr.metadata.deletionTimestamp === undefined;
 }
 
 /** In the background: in the foreground Kubernetes takes away the Jobs that clean up. */
-async function remove(client: KubeClient, { kind, cr }: Entry): Promise<void> {
+async function deleteResource(client: KubeClient, { kind, cr }: ResourceEntry): Promise<void> {
   const { uid } = cr.metadata;
   const preconditions = uid === undefined ? {} : { preconditions: { uid } };
   try {
@@ -87,10 +96,10 @@ async function remove(client: KubeClient, { kind, cr }: Entry): Promise<void> {
 }
 
 /** Resources anywhere on the cluster, as `namespace Kind/name`; undefined where they may not be listed. */
-async function others({ client, cli }: CommandContext): Promise<readonly string[] | undefined> {
+async function listRemainingResources({ client, cli }: CommandContext): Promise<readonly string[] | undefined> {
   try {
-    const all = await readCloud(client, cli.kinds, undefined);
-    return all.map(({ summary }) => plain(keyFor(summary)));
+    const all = await listCustomResources(client, cli.kinds, undefined);
+    return all.map(({ summary }) => sanitizeForTerminal(formatResourceKey(summary)));
   } catch (error) {
     if (isApiError(error, 'Forbidden')) return undefined;
     throw error;

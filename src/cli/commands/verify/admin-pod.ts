@@ -1,43 +1,45 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
-import { authorityFile } from '../../../machines/parts/data/encryption.ts';
-import { identityUrlOf, identityUser } from '../../../machines/parts/openstack/identity.ts';
-import type { Secured } from '../../../machines/parts/spec.ts';
+import { caFileName } from '../../../machines/parts/data/encryption.ts';
+import { keystoneApiUrl, keystoneUid } from '../../../machines/parts/openstack/identity.ts';
+import type { TlsSpec } from '../../../machines/parts/spec.ts';
 
 type Container = V1PodSpec['containers'][number];
 
-interface Admin {
+interface AdminCredentials {
   /** The name of the Keystone, and where it is. */
   readonly keystone: string;
   readonly namespace: string;
   readonly region?: string;
   readonly password: { readonly secret: string; readonly key: string } | string;
   /** As its spec says it. */
-  readonly tls?: Secured['tls'];
+  readonly tls?: TlsSpec['tls'];
 }
 
 /** Who the user admin is, by the names that clients have for it. */
-export const admin = {
+export const adminUserIdentity = {
   username: 'admin',
   project_name: 'admin',
   user_domain_name: 'Default',
   project_domain_name: 'Default',
 };
 
-const trusted = '/etc/openstack';
+const caMountPath = '/etc/openstack';
 
-function authorityOf(keystone: string) {
-  return { secretName: `${keystone}-config`, items: [{ key: authorityFile('apis'), path: 'ca.crt' }] };
+function caSecretVolumeSource(keystone: string) {
+  return { secretName: `${keystone}-config`, items: [{ key: caFileName('apis'), path: 'ca.crt' }] };
 }
 
 /** What a Pod is that ends, is the user admin of a cloud, and may run where Pod Security `restricted` is enforced. */
-export function adminPod(
-  { keystone, namespace, region = 'RegionOne', password, tls }: Admin,
-  { env, ...program }: Pick<Container, 'name' | 'image' | 'command' | 'resources'> & { env: Record<string, string> },
+export function adminClientPodSpec(
+  { keystone, namespace, region = 'RegionOne', password, tls }: AdminCredentials,
+  { env, ...container }: Pick<Container, 'name' | 'image' | 'command' | 'resources'> & { env: Record<string, string> },
 ): V1PodSpec {
-  const settings = {
-    OS_AUTH_URL: `${identityUrlOf({ name: keystone, namespace, tls })}/v3`,
-    ...(tls === undefined ? {} : { OS_CACERT: `${trusted}/ca.crt` }),
-    ...Object.fromEntries(Object.entries(admin).map(([name, value]) => [`OS_${name.toUpperCase()}`, value])),
+  const variables = {
+    OS_AUTH_URL: `${keystoneApiUrl({ name: keystone, namespace, tls })}/v3`,
+    ...(tls === undefined ? {} : { OS_CACERT: `${caMountPath}/ca.crt` }),
+    ...Object.fromEntries(
+      Object.entries(adminUserIdentity).map(([name, value]) => [`OS_${name.toUpperCase()}`, value]),
+    ),
     OS_REGION_NAME: region,
     OS_INTERFACE: 'internal',
     ...env,
@@ -49,15 +51,15 @@ export function adminPod(
     enableServiceLinks: false,
     securityContext: {
       runAsNonRoot: true,
-      runAsUser: identityUser,
-      runAsGroup: identityUser,
+      runAsUser: keystoneUid,
+      runAsGroup: keystoneUid,
       seccompProfile: { type: 'RuntimeDefault' },
     },
     containers: [
       {
-        ...program,
+        ...container,
         env: [
-          ...Object.entries(settings).map(([name, value]) => ({ name, value })),
+          ...Object.entries(variables).map(([name, value]) => ({ name, value })),
           typeof password === 'string'
             ? { name: 'OS_PASSWORD', value: password }
             : { name: 'OS_PASSWORD', valueFrom: { secretKeyRef: { name: password.secret, key: password.key } } },
@@ -69,13 +71,13 @@ export function adminPod(
         },
         volumeMounts: [
           { name: 'tmp', mountPath: '/tmp' },
-          ...(tls === undefined ? [] : [{ name: 'trusted', mountPath: trusted, readOnly: true }]),
+          ...(tls === undefined ? [] : [{ name: 'trusted', mountPath: caMountPath, readOnly: true }]),
         ],
       },
     ],
     volumes: [
       { name: 'tmp', emptyDir: {} },
-      ...(tls === undefined ? [] : [{ name: 'trusted', secret: authorityOf(keystone) }]),
+      ...(tls === undefined ? [] : [{ name: 'trusted', secret: caSecretVolumeSource(keystone) }]),
     ],
   };
 }

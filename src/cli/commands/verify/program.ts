@@ -2,7 +2,7 @@
  * The Python script of the `verify` Job. It prints one JSON line for each step: `{step, ok, seconds, message}`.
  * Before it exits, it deletes the OpenStack resources that it created and those that earlier runs left behind.
  */
-export const verifyProgram = `import hashlib, json, os, re, signal, sys, time
+export const smokeTestScript = `import hashlib, json, os, re, signal, sys, time
 import openstack
 
 mark = 'openstack-verify-'

@@ -3,14 +3,14 @@ import type { V1PodSpec } from '@kubernetes/client-node';
 import { Argument } from 'commander';
 import type { KubeClient } from '../../../kube/client.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { plain } from '../../../kube/plain.ts';
+import { sanitizeForTerminal } from '../../../kube/plain.ts';
 import { sleep } from '../../../kube/ports.ts';
-import { adminPasswordIn } from '../../../machines/parts/openstack/identity.ts';
-import type { Secured } from '../../../machines/parts/spec.ts';
-import { troubleIn } from '../../../machines/parts/pods/pods.ts';
-import { bin } from '../../../machines/parts/pods/program.ts';
-import { eventsAbout } from '../../../runtime/loop/events.ts';
-import { pickBehind, type Entry } from '../../cloud.ts';
+import { keystoneAdminPasswordRef } from '../../../machines/parts/openstack/identity.ts';
+import type { TlsSpec } from '../../../machines/parts/spec.ts';
+import { findPodFailure } from '../../../machines/parts/pods/pods.ts';
+import { kollaVenvBinary } from '../../../machines/parts/pods/program.ts';
+import { listEventsForObject } from '../../../runtime/loop/events.ts';
+import { selectResourceOfKind, type ResourceEntry } from '../../cloud.ts';
 import {
   ExitCode,
   outputOption,
@@ -20,8 +20,8 @@ import {
   type CommandDefinition,
 } from '../../command.ts';
 import { loadResources } from '../../resources.ts';
-import { adminPod } from './admin-pod.ts';
-import { verifyProgram } from './program.ts';
+import { adminClientPodSpec } from './admin-pod.ts';
+import { smokeTestScript } from './program.ts';
 
 interface Flags {
   readonly output: 'text' | 'json';
@@ -52,10 +52,10 @@ export const verifyCommand: CommandDefinition<Flags> = {
   },
 };
 
-const program = 'openstack-verify';
+const appName = 'openstack-verify';
 
 /** One line of the program. */
-interface Step {
+interface StepResult {
   readonly step: string;
   readonly ok: boolean;
   readonly seconds: number;
@@ -63,7 +63,7 @@ interface Step {
 }
 
 /** Whose log tells more of a step. */
-const asked: Readonly<Record<string, string>> = {
+const serviceByStep: Readonly<Record<string, string>> = {
   token: 'keystone',
   image: 'glance',
   network: 'neutron',
@@ -71,7 +71,7 @@ const asked: Readonly<Record<string, string>> = {
 };
 
 /** By the kind that answers for it: the type in Keystone's catalog. */
-const services: Readonly<Record<string, string>> = {
+const catalogTypeByKind: Readonly<Record<string, string>> = {
   Keystone: 'identity',
   Glance: 'image',
   Placement: 'placement',
@@ -79,71 +79,82 @@ const services: Readonly<Record<string, string>> = {
   Nova: 'compute',
 };
 
-async function verify(context: CommandContext, { output: format, timeout: limitMs }: Flags): Promise<number> {
+async function verify(context: CommandContext, { output: format, timeout: timeoutMs }: Flags): Promise<number> {
   const { cli, client, kubectlFlags } = context;
   const { all } = await loadResources(context, format);
-  const keystone = pickBehind(context, all, 'Keystone');
-  const { namespace, name: cloud } = keystone.summary;
-  const api = await client.get(Builtin.Deployment, { namespace, name: `${cloud}-api` });
-  const { items } = await client.list(Builtin.Job, { namespace, labelSelector: `app.kubernetes.io/name=${program}` });
-  const begun = items.filter(isRunning).map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? ''));
-  const job = jobFor(keystone, all, podOf(api), limitMs, Math.min(cli.clock.now(), ...begun));
+  const keystone = selectResourceOfKind(context, all, 'Keystone');
+  const { namespace, name: keystoneName } = keystone.summary;
+  const apiDeployment = await client.get(Builtin.Deployment, { namespace, name: `${keystoneName}-api` });
+  const { items } = await client.list(Builtin.Job, { namespace, labelSelector: `app.kubernetes.io/name=${appName}` });
+  const runningJobStartTimes = items
+    .filter(isRunning)
+    .map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? ''));
+  const job = buildVerifyJob(
+    keystone,
+    all,
+    getPodSpec(apiDeployment),
+    timeoutMs,
+    Math.min(cli.clock.now(), ...runningJobStartTimes),
+  );
   const { name } = job.metadata;
   if (format === 'text')
     cli.print(
-      `Running Job/${name} in namespace ${namespace} as the admin user of Keystone/${cloud}. The Job creates and then deletes an image, a network, a flavor and an instance.\n`,
+      `Running Job/${name} in namespace ${namespace} as the admin user of Keystone/${keystoneName}. The Job creates and then deletes an image, a network, a flavor and an instance.\n`,
     );
   await client.create(Builtin.Job, job);
-  const steps: Step[] = [];
+  const steps: StepResult[] = [];
   let log = '';
-  let held: string | undefined;
+  let startBlocker: string | undefined;
   const start = cli.clock.monotonic();
-  for (const end = start + limitMs; ;) {
+  for (const deadline = start + timeoutMs; ;) {
     const live = await client.get(Builtin.Job, { namespace, name });
-    log = await cli.answerOf([...kubectlFlags, 'logs', '-n', namespace, `job/${name}`]);
-    for (const step of stepsIn(log).slice(steps.length)) {
+    log = await cli.captureKubectl([...kubectlFlags, 'logs', '-n', namespace, `job/${name}`]);
+    for (const step of parseStepResults(log).slice(steps.length)) {
       steps.push(step);
-      if (format === 'text') cli.print(lineOf(step));
+      if (format === 'text') cli.print(formatStepResult(step));
     }
     if (!isRunning(live)) break;
-    if (steps.length === 0 && held === undefined && cli.clock.monotonic() > start + patienceMs) {
-      held = await whyHeld(client, live);
-      if (held !== undefined) cli.complain(`The Job cannot start yet: ${plain(held)}\n`);
+    if (steps.length === 0 && startBlocker === undefined && cli.clock.monotonic() > start + podStartGraceMs) {
+      startBlocker = await findStartBlocker(client, live);
+      if (startBlocker !== undefined)
+        cli.printError(`The Job cannot start yet: ${sanitizeForTerminal(startBlocker)}\n`);
     }
-    if (cli.clock.monotonic() > end) {
-      cli.complain(`Error: Job/${name} timed out. To inspect it, run: kubectl describe -n ${namespace} job/${name}\n`);
+    if (cli.clock.monotonic() > deadline) {
+      cli.printError(
+        `Error: Job/${name} timed out. To inspect it, run: kubectl describe -n ${namespace} job/${name}\n`,
+      );
       return ExitCode.incomplete;
     }
     await sleep(cli.clock, 1000);
   }
   if (format === 'json') cli.print(toJson({ items: steps }));
-  const isWell = steps.length > 0 && steps.every(({ ok }) => ok);
+  const hasPassed = steps.length > 0 && steps.every(({ ok }) => ok);
   if (steps.length === 0) {
-    const last = log.trim().split('\n').at(-1) ?? '';
-    cli.complain(
-      `Error: The Job reported no results. Last log line: ${plain(last) || '<none>'}\nTo read the full log, run: kubectl logs -n ${namespace} job/${name}\n`,
+    const lastLine = log.trim().split('\n').at(-1) ?? '';
+    cli.printError(
+      `Error: The Job reported no results. Last log line: ${sanitizeForTerminal(lastLine) || '<none>'}\nTo read the full log, run: kubectl logs -n ${namespace} job/${name}\n`,
     );
   }
-  const service = asked[steps.find(({ ok }) => !ok)?.step ?? ''];
+  const service = serviceByStep[steps.find(({ ok }) => !ok)?.step ?? ''];
   if (service !== undefined)
-    cli.complain(
+    cli.printError(
       `To read the log of the failed service, run: kubectl logs -n ${namespace} -l app.kubernetes.io/name=${service} --prefix --tail=50\n`,
     );
-  return isWell ? ExitCode.success : ExitCode.incomplete;
+  return hasPassed ? ExitCode.success : ExitCode.incomplete;
 }
 
 /** After so long its Pod has mostly begun. */
-const patienceMs = 10_000;
+const podStartGraceMs = 10_000;
 
 /** What keeps its Pod from beginning, or from being made. */
-async function whyHeld(client: KubeClient, job: KubeObject): Promise<string | undefined> {
+async function findStartBlocker(client: KubeClient, job: KubeObject): Promise<string | undefined> {
   const { namespace = '', name, uid = '' } = job.metadata;
   const { items } = await client.list(Builtin.Pod, {
     namespace,
     labelSelector: `batch.kubernetes.io/job-name=${name}`,
   });
-  if (items.length > 0) return troubleIn(items)?.message;
-  const events = await eventsAbout(client, { uid, namespace }, new AbortController().signal);
+  if (items.length > 0) return findPodFailure(items)?.message;
+  const events = await listEventsForObject(client, { uid, namespace }, new AbortController().signal);
   return events.find(({ reason }) => reason === 'FailedCreate')?.note;
 }
 
@@ -152,48 +163,54 @@ function isRunning(job: KubeObject): boolean {
   return succeeded + failed === 0;
 }
 
-function lineOf({ step, ok, seconds, message }: Step): string {
-  return `${step.padEnd(8)} ${ok ? 'ok    ' : 'FAILED'} ${seconds.toFixed(1).padStart(6)} s  ${plain(message)}\n`;
+function formatStepResult({ step, ok, seconds, message }: StepResult): string {
+  return `${step.padEnd(8)} ${ok ? 'ok    ' : 'FAILED'} ${seconds.toFixed(1).padStart(6)} s  ${sanitizeForTerminal(message)}\n`;
 }
 
-function stepsIn(text: string): Step[] {
-  return text.split('\n').flatMap((line) => (line.startsWith('{"step"') ? [JSON.parse(line) as Step] : []));
+function parseStepResults(text: string): StepResult[] {
+  return text.split('\n').flatMap((line) => (line.startsWith('{"step"') ? [JSON.parse(line) as StepResult] : []));
 }
 
 /** What lets a Pod of the cloud run where it does. */
-interface Api extends Pick<V1PodSpec, 'imagePullSecrets' | 'nodeSelector' | 'tolerations'> {
+interface KeystonePodSpec extends Pick<V1PodSpec, 'imagePullSecrets' | 'nodeSelector' | 'tolerations'> {
   readonly containers: readonly [{ readonly image: string }];
 }
 
-function podOf(deployment: KubeObject): Api {
-  return (deployment['spec'] as { template: { spec: Api } }).template.spec;
+function getPodSpec(deployment: KubeObject): KeystonePodSpec {
+  return (deployment['spec'] as { template: { spec: KeystonePodSpec } }).template.spec;
 }
 
 /** Runs where Keystone's Pods may, by their image; also in a namespace that enforces Pod Security `restricted`. */
-function jobFor({ cr, summary }: Entry, all: readonly Entry[], api: Api, limitMs: number, over: number): KubeObject {
+function buildVerifyJob(
+  { cr, summary }: ResourceEntry,
+  all: readonly ResourceEntry[],
+  keystonePod: KeystonePodSpec,
+  timeoutMs: number,
+  cleanupCutoffMs: number,
+): KubeObject {
   const { namespace, name: keystone } = summary;
-  const spec = (cr['spec'] ?? {}) as { region?: string; adminPasswordSecretName?: string } & Secured;
-  const { containers, imagePullSecrets, nodeSelector, tolerations } = api;
-  const password = adminPasswordIn(keystone, spec);
-  const wanted = {
+  const spec = (cr['spec'] ?? {}) as { region?: string; adminPasswordSecretName?: string } & TlsSpec;
+  const { containers, imagePullSecrets, nodeSelector, tolerations } = keystonePod;
+  const password = keystoneAdminPasswordRef(keystone, spec);
+  const scriptInput = {
     // What runs from before then have left is nobody's any more.
-    over: over / 1000,
+    over: cleanupCutoffMs / 1000,
     password: `Secret/${password.secret}`,
-    services: all.flatMap(({ kind }) => services[kind.declaration.kind] ?? []),
+    services: all.flatMap(({ kind }) => catalogTypeByKind[kind.declaration.kind] ?? []),
   };
-  const labels = { 'app.kubernetes.io/name': program };
+  const labels = { 'app.kubernetes.io/name': appName };
   return {
     apiVersion: 'batch/v1',
     kind: 'Job',
-    metadata: { name: `${program}-${randomBytes(3).toString('hex')}`, namespace, labels },
+    metadata: { name: `${appName}-${randomBytes(3).toString('hex')}`, namespace, labels },
     spec: {
       backoffLimit: 0,
       ttlSecondsAfterFinished: 600,
-      activeDeadlineSeconds: Math.ceil(limitMs / 1000),
+      activeDeadlineSeconds: Math.ceil(timeoutMs / 1000),
       template: {
         metadata: { labels },
         spec: {
-          ...adminPod(
+          ...adminClientPodSpec(
             {
               keystone,
               namespace,
@@ -204,8 +221,8 @@ function jobFor({ cr, summary }: Entry, all: readonly Entry[], api: Api, limitMs
             {
               name: 'verify',
               image: containers[0].image,
-              command: [bin('python3'), '-c', verifyProgram],
-              env: { WANTED: JSON.stringify(wanted), PYTHONWARNINGS: 'ignore' },
+              command: [kollaVenvBinary('python3'), '-c', smokeTestScript],
+              env: { WANTED: JSON.stringify(scriptInput), PYTHONWARNINGS: 'ignore' },
               resources: { requests: { cpu: '50m', memory: '96Mi' } },
             },
           ),

@@ -1,8 +1,15 @@
-import { Annotation, FINALIZER, ForeignLabel, keptByOthers, Label, MANAGED_BY } from '../annotations.ts';
-import { rotatesOf } from '../asked.ts';
-import type { Kind } from '../kind.ts';
-import { GROUP } from '../resource.ts';
-import { FORCE_SUFFIX } from '../rotation-gate.ts';
+import {
+  Annotation,
+  FINALIZER,
+  KubernetesLabel,
+  pruneProtectionAnnotations,
+  Label,
+  MANAGED_BY,
+} from '../annotations.ts';
+import { listRotationTargets } from '../asked.ts';
+import type { KindDefinition } from '../kind.ts';
+import { API_GROUP } from '../resource.ts';
+import { FORCE_ROTATION_SUFFIX } from '../rotation-gate.ts';
 
 interface Entry {
   /** The objects that have the annotation or label. */
@@ -33,7 +40,7 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
   rotate: {
     on: 'See [Rotation targets](#rotation-targets)',
     value: '`<target>=<new value>`',
-    description: `[Rotates a password, key or certificate](../secure/rotate-credentials.md). Some rotations wait until the affected resources are Ready. To skip the wait, end the value with \`${FORCE_SUFFIX}\`.`,
+    description: `[Rotates a password, key or certificate](../secure/rotate-credentials.md). Some rotations wait until the affected resources are Ready. To skip the wait, end the value with \`${FORCE_ROTATION_SUFFIX}\`.`,
   },
   acceptData: {
     on: 'A custom resource that reports `DataReplaced` or `VolumeReplaced`, or a MariaDB resource after a restore',
@@ -125,7 +132,7 @@ const labels: Readonly<Record<keyof typeof Label, Entry>> = {
 };
 
 /** Returns the reference page of labels and annotations in Markdown. */
-export function renderAnnotationReference(kinds: readonly Kind[]): string {
+export function renderAnnotationReference(kinds: readonly KindDefinition[]): string {
   const rowsOf = <Key extends string>(names: Record<Key, string>, entries: Record<Key, Entry>) =>
     (Object.keys(entries) as Key[]).map((key) => ({ name: code(names[key]), ...entries[key] }));
   const all = rowsOf(Annotation, annotations);
@@ -142,22 +149,22 @@ export function renderAnnotationReference(kinds: readonly Kind[]): string {
     table(
       ['Kind', 'Targets of the `rotate` annotation'],
       kinds
-        .filter((kind) => rotatesOf(kind).length > 0)
-        .map((kind) => [kind.declaration.kind, rotatesOf(kind).map(code).join(', ')]),
+        .filter((kind) => listRotationTargets(kind).length > 0)
+        .map((kind) => [kind.declaration.kind, listRotationTargets(kind).map(code).join(', ')]),
     ),
     '## Labels that you set',
     table(
       ['Label', 'Set on', 'Value', 'Effect'],
       [
         [
-          code(`${GROUP}/compute`),
+          code(`${API_GROUP}/compute`),
           'Node',
           '`<namespace>.<Nova name>`',
           'Makes the node a [compute node](../configure/nodes.md). A compute node also needs the network label.',
         ],
-        [code(`${GROUP}/network`), 'Node', '`<namespace>.<OVNNetwork name>`', 'Runs the OVN agents on the node.'],
+        [code(`${API_GROUP}/network`), 'Node', '`<namespace>.<OVNNetwork name>`', 'Runs the OVN agents on the node.'],
         [
-          code(ForeignLabel.podSecurity),
+          code(KubernetesLabel.podSecurity),
           'Namespace',
           '`privileged`',
           'Allows the privileged Pods of compute and network nodes. The operator also needs the flag `--allow-privileged`.',
@@ -173,7 +180,7 @@ export function renderAnnotationReference(kinds: readonly Kind[]): string {
     'Objects that hold data have no owner reference. The operator sets these annotations on them so that [Argo CD and Flux](../installation/gitops.md) do not prune them.',
     table(
       ['Annotation', 'Value'],
-      Object.entries(keptByOthers).map((pair) => pair.map(code)),
+      Object.entries(pruneProtectionAnnotations).map((pair) => pair.map(code)),
     ),
     '## Internal annotations',
     'The operator stores its own state in these annotations. Do not edit them or rely on their format.',

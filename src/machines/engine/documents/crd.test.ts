@@ -4,8 +4,8 @@ import { stringify } from 'yaml';
 import { z } from 'zod';
 import { mentioning, messageThrownBy } from '../../../../test/support/messages.ts';
 import { kinds } from '../../index.ts';
-import { defineKind, type Declaration } from '../kind.ts';
-import { crdFor } from './crd.ts';
+import { defineKind, type CrdDefinition } from '../kind.ts';
+import { buildCrd } from './crd.ts';
 
 interface Schema {
   type?: string;
@@ -37,13 +37,13 @@ interface Crd {
   spec: { group: string; names: Record<string, unknown>; scope: string; versions: [Version] };
 }
 
-const crdOf = (kind: (typeof kinds)[number]) => crdFor(kind) as unknown as Crd;
+const crdOf = (kind: (typeof kinds)[number]) => buildCrd(kind) as unknown as Crd;
 
-function* leaves(schema: Schema, path: string): Generator<[string, Schema]> {
+function* walkSchema(schema: Schema, path: string): Generator<[string, Schema]> {
   yield [path, schema];
-  for (const [name, inner] of Object.entries(schema.properties ?? {})) yield* leaves(inner, `${path}.${name}`);
-  if (schema.items !== undefined) yield* leaves(schema.items, `${path}[]`);
-  if (typeof schema.additionalProperties === 'object') yield* leaves(schema.additionalProperties, `${path}.*`);
+  for (const [name, inner] of Object.entries(schema.properties ?? {})) yield* walkSchema(inner, `${path}.${name}`);
+  if (schema.items !== undefined) yield* walkSchema(schema.items, `${path}[]`);
+  if (typeof schema.additionalProperties === 'object') yield* walkSchema(schema.additionalProperties, `${path}.*`);
 }
 
 /** Returns the regular expression of a field, and checks that a `pattern` only repeats the CEL rule. */
@@ -75,24 +75,26 @@ function isBounded(schema: Schema): boolean {
 describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the CRD of $name', ({ name, kind }) => {
   const crd = crdOf(kind);
   const [version] = crd.spec.versions;
-  const whole = version.schema.openAPIV3Schema;
-  const spec = whole.properties?.['spec'] ?? {};
-  const every = [...leaves(spec, 'spec')];
+  const rootSchema = version.schema.openAPIV3Schema;
+  const spec = rootSchema.properties?.['spec'] ?? {};
+  const specFields = [...walkSchema(spec, 'spec')];
 
   it('bounds every leaf of the spec, and takes no unknown fields', () => {
-    expect(every.length).toBeGreaterThan(10);
-    expect(every.filter(([, schema]) => !isBounded(schema)).map(([path]) => path)).toEqual([]);
+    expect(specFields.length).toBeGreaterThan(10);
+    expect(specFields.filter(([, schema]) => !isBounded(schema)).map(([path]) => path)).toEqual([]);
     expect(JSON.stringify(crd)).not.toContain('preserve-unknown');
   });
 
   it('bounds every text, list and map of the status: not only an operator may be let write one', () => {
-    const status = [...leaves(whole.properties?.['status'] ?? {}, 'status')];
+    const status = [...walkSchema(rootSchema.properties?.['status'] ?? {}, 'status')];
     const isNumber = ({ type }: Schema) => type === 'integer';
     expect(status.filter(([, schema]) => !isNumber(schema) && !isBounded(schema)).map(([path]) => path)).toEqual([]);
   });
 
   it('has patterns that hold as a whole and that RE2 knows', () => {
-    const patterns = every.flatMap(([path, schema]) => patternsIn(schema).map((pattern) => [path, pattern] as const));
+    const patterns = specFields.flatMap(([path, schema]) =>
+      patternsIn(schema).map((pattern) => [path, pattern] as const),
+    );
     expect(patterns.length).toBeGreaterThan(2);
     for (const [path, pattern] of patterns) {
       expect(pattern, path).toMatch(/^\^.*\$$/s);
@@ -102,7 +104,9 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   });
 
   it('gives every rule a one-line message or a message expression', () => {
-    const rules = [...every, ['', whole] as const].flatMap(([, schema]) => schema['x-kubernetes-validations'] ?? []);
+    const rules = [...specFields, ['', rootSchema] as const].flatMap(
+      ([, schema]) => schema['x-kubernetes-validations'] ?? [],
+    );
     expect(rules.length).toBeGreaterThan(0);
     for (const { rule, message, messageExpression = '' } of rules) {
       if (message === undefined) expect(messageExpression.length, rule).toBeGreaterThan(20);
@@ -114,23 +118,25 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   });
 
   it('refuses names from which no child can be named', () => {
-    const [rule] = whole['x-kubernetes-validations'] ?? [];
-    const most = kind.declaration.longestName ?? 32;
-    expect(rule?.message).toEqual(mentioning('metadata.name', most));
+    const [rule] = rootSchema['x-kubernetes-validations'] ?? [];
+    const maxLength = kind.declaration.maxNameLength ?? 32;
+    expect(rule?.message).toEqual(mentioning('metadata.name', maxLength));
     const pattern = new RegExp(/matches\('(.+)'\)/.exec(rule?.rule ?? '')?.[1] ?? 'none');
-    expect(rule?.rule).toContain(`size() <= ${most}`);
-    const admitted = (candidate: string) => candidate.length <= most && pattern.test(candidate);
-    expect(['keystone', 'a', 'a-1', 'a'.repeat(most)].filter(admitted)).toHaveLength(4);
-    expect(['', '1a', '-a', 'a-', 'A', 'a.b', 'a_b', 'a'.repeat(most + 1)].filter(admitted)).toEqual([]);
-    const longest = kind.children.map((child) => most + 1 + child.id.length + '-0'.length + 'data-'.length);
+    expect(rule?.rule).toContain(`size() <= ${maxLength}`);
+    const isAdmitted = (candidate: string) => candidate.length <= maxLength && pattern.test(candidate);
+    expect(['keystone', 'a', 'a-1', 'a'.repeat(maxLength)].filter(isAdmitted)).toHaveLength(4);
+    expect(['', '1a', '-a', 'a-', 'A', 'a.b', 'a_b', 'a'.repeat(maxLength + 1)].filter(isAdmitted)).toEqual([]);
+    const longest = kind.managedResources.map(
+      (managed) => maxLength + 1 + managed.id.length + '-0'.length + 'data-'.length,
+    );
     expect(Math.max(...longest)).toBeLessThanOrEqual(63);
   });
 
   it('fills in every default, also where the spec is left out if it may be', () => {
-    const { minimal } = kind.declaration;
-    expect(spec.default).toEqual(minimal === undefined ? kind.declaration.spec.parse({}) : undefined);
-    expect(whole.required ?? []).toEqual(minimal === undefined ? [] : ['spec']);
-    const nested = every.filter(([path, schema]) => path !== 'spec' && schema.default !== undefined);
+    const { minimalSpec } = kind.declaration;
+    expect(spec.default).toEqual(minimalSpec === undefined ? kind.declaration.spec.parse({}) : undefined);
+    expect(rootSchema.required ?? []).toEqual(minimalSpec === undefined ? [] : ['spec']);
+    const nested = specFields.filter(([path, schema]) => path !== 'spec' && schema.default !== undefined);
     for (const [path, schema] of nested) {
       if (schema.enum !== undefined) expect(schema.enum, path).toContain(schema.default);
       for (const pattern of patternsIn(schema)) expect(String(schema.default), path).toMatch(new RegExp(pattern));
@@ -152,8 +158,8 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
 
   it('shows in columns whether it is ready, where it is, what it waits for, what is its own, and how old it is', () => {
     const shown = version.additionalPrinterColumns.filter((column) => column.priority === 0);
-    const own = (kind.declaration.columns ?? []).filter((column) => column.priority !== 1);
-    const names = ['Ready', 'Available', 'State', 'Waiting-For', ...own.map((column) => column.name), 'Age'];
+    const kindColumns = (kind.declaration.columns ?? []).filter((column) => column.priority !== 1);
+    const names = ['Ready', 'Available', 'State', 'Waiting-For', ...kindColumns.map((column) => column.name), 'Age'];
     expect(shown.map((column) => column.name)).toEqual(names);
   });
 
@@ -163,8 +169,8 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   });
 
   it('describes every property at every level', () => {
-    const { metadata: _, ...described } = whole.properties ?? {};
-    const missing = [...leaves({ properties: described }, name)].flatMap(([path, { properties = {} }]) =>
+    const { metadata: _, ...described } = rootSchema.properties ?? {};
+    const missing = [...walkSchema({ properties: described }, name)].flatMap(([path, { properties = {} }]) =>
       Object.entries(properties).flatMap(([field, { description = '' }]) =>
         /^[A-Z].+\.$/.test(description) ? [] : [`${path}.${field}`],
       ),
@@ -173,12 +179,12 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   });
 
   it('marks every field of status.machine as internal', () => {
-    const machine = [...leaves(whole.properties?.['status']?.properties?.['machine'] ?? {}, 'machine')];
+    const machine = [...walkSchema(rootSchema.properties?.['status']?.properties?.['machine'] ?? {}, 'machine')];
     expect(machine.filter(([, { description }]) => description?.startsWith('Internal. ') === false)).toEqual([]);
   });
 
   it('states a requirement in every validation message', () => {
-    const rules = [...leaves(whole, name)].flatMap(([, schema]) => schema['x-kubernetes-validations'] ?? []);
+    const rules = [...walkSchema(rootSchema, name)].flatMap(([, schema]) => schema['x-kubernetes-validations'] ?? []);
     const messages = rules.map(({ message, messageExpression }) => message ?? messageExpression ?? '');
     expect(messages.filter((message) => !message.includes(' must '))).toEqual([]);
   });
@@ -186,7 +192,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
 
 it('keeps the CRDs within the 1 MiB limit of a Helm release Secret', () => {
   // A release holds each CRD twice: as a base64-encoded chart file, and in the rendered manifest.
-  const manifests = kinds.map((kind) => stringify(crdFor(kind), { lineWidth: 0, aliasDuplicateObjects: false }));
+  const manifests = kinds.map((kind) => stringify(buildCrd(kind), { lineWidth: 0, aliasDuplicateObjects: false }));
   const files = manifests.map((manifest) => Buffer.from(manifest).toString('base64'));
   const stored = gzipSync(JSON.stringify({ files, manifests })).toString('base64');
   // The margin is for the rest of the chart.
@@ -194,9 +200,9 @@ it('keeps the CRDs within the 1 MiB limit of a Helm release Secret', () => {
 });
 
 describe('crdFor', () => {
-  const kindWith = (shape: z.ZodRawShape, more: Partial<Declaration<z.ZodObject>> = {}) =>
+  const kindWith = (shape: z.ZodRawShape, overrides: Partial<CrdDefinition<z.ZodObject>> = {}) =>
     defineKind(
-      { kind: 'Test', plural: 'tests', about: 'For tests.', spec: z.strictObject(shape), ...more },
+      { kind: 'Test', plural: 'tests', description: 'For tests.', spec: z.strictObject(shape), ...overrides },
       { version: 1, steps: {} },
     );
 
@@ -246,10 +252,10 @@ describe('crdFor', () => {
       data: ['Test.spec.a', 'RE2'],
     },
   ])('throws for a $what', ({ shape, data }) => {
-    expect(messageThrownBy(() => crdFor(kindWith(shape)))).toEqual(mentioning(...data));
+    expect(messageThrownBy(() => buildCrd(kindWith(shape)))).toEqual(mentioning(...data));
   });
 
   it('throws for an unbounded field of a kind’s own status', () => {
-    expect(() => crdFor(kindWith({}, { status: z.object({ a: z.string().optional() }) }))).toThrow('Test.status.a');
+    expect(() => buildCrd(kindWith({}, { status: z.object({ a: z.string().optional() }) }))).toThrow('Test.status.a');
   });
 });

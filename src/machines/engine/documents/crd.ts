@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
-import { nameRuleFor } from '../../parts/spec.ts';
-import type { Column, Kind } from '../kind.ts';
-import { GROUP, VERSION } from '../resource.ts';
-import { statusSchema } from './status-schema.ts';
+import { metadataNameRule } from '../../parts/spec.ts';
+import type { PrinterColumn, KindDefinition } from '../kind.ts';
+import { API_GROUP, API_VERSION } from '../resource.ts';
+import { buildStatusSchema } from './status-schema.ts';
 
 type Schema = Record<string, unknown>;
 
@@ -11,20 +11,20 @@ type Schema = Record<string, unknown>;
  * The CustomResourceDefinition of a kind. Throws where the API server would refuse it, or where a leaf of the spec has
  * no bound: a mistake in our declaration.
  */
-export function crdFor(kind: Kind): KubeObject {
+export function buildCrd(kind: KindDefinition): KubeObject {
   const { declaration, type } = kind;
   const { kind: name, plural } = declaration;
-  const spec = structural(toSchema(declaration.spec), `${name}.spec`, true);
-  const own =
+  const spec = toStructuralSchema(toSchema(declaration.spec), `${name}.spec`, true);
+  const kindStatusFields =
     declaration.status === undefined
       ? {}
-      : propertiesOf(structural(toSchema(declaration.status), `${name}.status`, true));
+      : propertiesOf(toStructuralSchema(toSchema(declaration.status), `${name}.status`, true));
   const rules = declaration.rules ?? [];
   return {
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
     metadata: {
-      name: `${plural}.${GROUP}`,
+      name: `${plural}.${API_GROUP}`,
       annotations: {
         // The group ends in k8s.io: without this a kube-apiserver refuses it.
         'api-approved.kubernetes.io': 'unapproved, an operator outside the Kubernetes project',
@@ -32,7 +32,7 @@ export function crdFor(kind: Kind): KubeObject {
       labels: { 'app.kubernetes.io/part-of': 'openstack-operator' },
     },
     spec: {
-      group: GROUP,
+      group: API_GROUP,
       scope: 'Namespaced',
       names: {
         kind: name,
@@ -44,15 +44,15 @@ export function crdFor(kind: Kind): KubeObject {
       },
       versions: [
         {
-          name: VERSION,
+          name: API_VERSION,
           served: true,
           storage: true,
-          subresources: { status: {}, ...(kind.plan.scales === undefined ? {} : { scale }) },
-          additionalPrinterColumns: columnsFor(declaration.columns ?? []),
+          subresources: { status: {}, ...(kind.plan.scaleTarget === undefined ? {} : { scale: scaleSubresource }) },
+          additionalPrinterColumns: printerColumns(declaration.columns ?? []),
           schema: {
             openAPIV3Schema: {
               type: 'object',
-              description: declaration.about,
+              description: declaration.description,
               properties: {
                 apiVersion: { type: 'string', description: 'API group and version of this resource.' },
                 kind: { type: 'string', description: 'Kind of this resource.' },
@@ -61,14 +61,19 @@ export function crdFor(kind: Kind): KubeObject {
                 spec: {
                   ...spec,
                   // Whole, with every inner default: the rules are checked on it before those are filled in.
-                  ...(declaration.minimal === undefined ? { default: declaration.spec.parse({}) } : {}),
+                  ...(declaration.minimalSpec === undefined ? { default: declaration.spec.parse({}) } : {}),
                   description: `Desired state of the ${type.kind} resource.`,
                   ...validations(rules),
                 },
-                status: statusSchema({ ...own, ...(kind.plan.scales === undefined ? {} : scaleStatus) }),
+                status: buildStatusSchema({
+                  ...kindStatusFields,
+                  ...(kind.plan.scaleTarget === undefined ? {} : scaleStatus),
+                }),
               },
-              ...(declaration.minimal === undefined ? {} : { required: ['spec'] }),
-              'x-kubernetes-validations': [{ ...nameRuleFor(declaration.longestName), fieldPath: '.metadata.name' }],
+              ...(declaration.minimalSpec === undefined ? {} : { required: ['spec'] }),
+              'x-kubernetes-validations': [
+                { ...metadataNameRule(declaration.maxNameLength), fieldPath: '.metadata.name' },
+              ],
             },
           },
         },
@@ -77,7 +82,7 @@ export function crdFor(kind: Kind): KubeObject {
   };
 }
 
-const scale = {
+const scaleSubresource = {
   specReplicasPath: '.spec.replicas',
   statusReplicasPath: '.status.replicas',
   labelSelectorPath: '.status.selector',
@@ -98,7 +103,7 @@ const scaleStatus: Record<string, Schema> = {
   },
 };
 
-function columnsFor(extra: readonly Column[]): object[] {
+function printerColumns(extra: readonly PrinterColumn[]): object[] {
   const text = (name: string, jsonPath: string, priority: 0 | 1 = 0) => ({ name, jsonPath, type: 'string', priority });
   return [
     text('Ready', '.status.conditions[?(@.type=="Ready")].status'),
@@ -120,8 +125,8 @@ function toSchema(schema: z.ZodObject): Schema {
 }
 
 /** Makes a schema structural: what Kubernetes does not know is taken out, what it refuses is an error. */
-function structural(union: Schema, path: string, bounded: boolean): Schema {
-  const schema = asIntOrString(union);
+function toStructuralSchema(input: Schema, path: string, bounded: boolean): Schema {
+  const schema = asIntOrString(input);
   if ('$ref' in schema || 'oneOf' in schema || 'anyOf' in schema || 'allOf' in schema) {
     throw new Error(
       `${path}: a CRD schema must not contain this union or recursion. Use a single object with validation rules`,
@@ -140,19 +145,19 @@ function structural(union: Schema, path: string, bounded: boolean): Schema {
         out['properties'] = Object.fromEntries(
           Object.entries(properties as Record<string, Schema>).map(([name, value]) => [
             name,
-            structural(value, `${path}.${name}`, bounded),
+            toStructuralSchema(value, `${path}.${name}`, bounded),
           ]),
         );
         if (Array.isArray(required) && required.length > 0) out['required'] = required;
       } else if (typeof additionalProperties === 'object' && additionalProperties !== null) {
-        out['additionalProperties'] = structural(additionalProperties as Schema, `${path}.*`, bounded);
+        out['additionalProperties'] = toStructuralSchema(additionalProperties as Schema, `${path}.*`, bounded);
         if (bounded && out['maxProperties'] === undefined) throw new Error(`${path}: a map must have maxProperties`);
       }
       break;
     }
     case 'array':
       if (bounded && out['maxItems'] === undefined) throw new Error(`${path}: an array must have maxItems`);
-      out['items'] = structural(items as Schema, `${path}[]`, bounded);
+      out['items'] = toStructuralSchema(items as Schema, `${path}[]`, bounded);
       break;
     case 'string':
       if (bounded && out['maxLength'] === undefined && out['enum'] === undefined)

@@ -2,9 +2,9 @@ import { Environment } from '@marcbachmann/cel-js';
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../test/support/messages.ts';
 import { kinds } from '../../index.ts';
-import { isAllowed } from '../images.ts';
-import { defaultSettings } from '../settings.ts';
-import { imagePolicyFor } from './image-policy.ts';
+import { isImageAllowed } from '../images.ts';
+import { defaultOperatorConfig } from '../settings.ts';
+import { buildImageAdmissionPolicy } from './image-policy.ts';
 
 interface Policy {
   readonly spec: {
@@ -16,8 +16,8 @@ interface Policy {
 const cel = new Environment({ unlistedVariablesAreDyn: true, enableOptionalTypes: true });
 
 /** What the policy says of a change; undefined where it admits it. */
-function refusal(object: object, oldObject: object | null, images: string): unknown {
-  const [policy] = imagePolicyFor(kinds, images) as [Policy, object];
+function rejectionMessage(object: object, oldObject: object | null, images: string): unknown {
+  const [policy] = buildImageAdmissionPolicy(kinds, images) as [Policy, object];
   const variables: Record<string, unknown> = {};
   for (const { name, expression } of policy.spec.variables)
     variables[name] = cel.evaluate(expression, { object, oldObject, variables });
@@ -32,38 +32,40 @@ const digest = `sha256:${'0'.repeat(64)}`;
 
 describe('an image is allowed, by the operator and by the policy that it ships', () => {
   it.each([
-    { image: 'quay.io/openstack.kolla/keystone:2025.1', list: 'quay.io/openstack.kolla', is: true },
-    { image: `quay.io/openstack.kolla/keystone@${digest}`, list: 'quay.io/openstack.kolla', is: true },
-    { image: 'quay.io/openstack.kolla.evil/keystone:2025.1', list: 'quay.io/openstack.kolla', is: false },
-    { image: 'quay.io.example/openstack.kolla/keystone', list: 'quay.io/openstack.kolla', is: false },
-    { image: 'example.com/quay.io/openstack.kolla/keystone', list: 'quay.io/openstack.kolla', is: false },
-    { image: 'quay.io:8443/openstack.kolla/keystone', list: 'quay.io', is: false },
-    { image: 'quay.io/other/keystone', list: 'quay.io', is: true },
-    { image: 'one.example/a:1', list: 'two.example, one.example', is: true },
-    { image: 'one.example/nova-api:1', list: 'one.example/nova-api', is: true },
-    { image: `one.example/nova-api:1@${digest}`, list: 'one.example/nova-api:1', is: true },
-    { image: 'one.example/nova-api:11', list: 'one.example/nova-api:1', is: false },
-    { image: 'one.example/nova-api-2:1', list: 'one.example/nova-api', is: false },
-    { image: 'localhost:5000/kolla/a', list: 'localhost:5000', is: true },
-    { image: 'kolla/keystone', list: 'docker.io/kolla', is: true },
-    { image: 'index.docker.io/kolla/keystone', list: 'docker.io/kolla', is: true },
-    { image: 'kolla/keystone', list: 'quay.io/kolla', is: false },
-    { image: 'mariadb:11', list: 'docker.io/library/mariadb', is: true },
-    { image: 'docker.io/mariadb', list: 'docker.io/library', is: true },
-    { image: 'mariadb', list: 'docker.io/kolla', is: false },
-    { image: 'Docker.io/kolla/keystone', list: 'docker.io/kolla', is: false },
-    { image: 'quay.io/openstack.kolla/keystone', list: '', is: false },
-  ])('$image, where $list may run: $is', ({ image, list, is }) => {
+    { image: 'quay.io/openstack.kolla/keystone:2025.1', list: 'quay.io/openstack.kolla', allowed: true },
+    { image: `quay.io/openstack.kolla/keystone@${digest}`, list: 'quay.io/openstack.kolla', allowed: true },
+    { image: 'quay.io/openstack.kolla.evil/keystone:2025.1', list: 'quay.io/openstack.kolla', allowed: false },
+    { image: 'quay.io.example/openstack.kolla/keystone', list: 'quay.io/openstack.kolla', allowed: false },
+    { image: 'example.com/quay.io/openstack.kolla/keystone', list: 'quay.io/openstack.kolla', allowed: false },
+    { image: 'quay.io:8443/openstack.kolla/keystone', list: 'quay.io', allowed: false },
+    { image: 'quay.io/other/keystone', list: 'quay.io', allowed: true },
+    { image: 'one.example/a:1', list: 'two.example, one.example', allowed: true },
+    { image: 'one.example/nova-api:1', list: 'one.example/nova-api', allowed: true },
+    { image: `one.example/nova-api:1@${digest}`, list: 'one.example/nova-api:1', allowed: true },
+    { image: 'one.example/nova-api:11', list: 'one.example/nova-api:1', allowed: false },
+    { image: 'one.example/nova-api-2:1', list: 'one.example/nova-api', allowed: false },
+    { image: 'localhost:5000/kolla/a', list: 'localhost:5000', allowed: true },
+    { image: 'kolla/keystone', list: 'docker.io/kolla', allowed: true },
+    { image: 'index.docker.io/kolla/keystone', list: 'docker.io/kolla', allowed: true },
+    { image: 'kolla/keystone', list: 'quay.io/kolla', allowed: false },
+    { image: 'mariadb:11', list: 'docker.io/library/mariadb', allowed: true },
+    { image: 'docker.io/mariadb', list: 'docker.io/library', allowed: true },
+    { image: 'mariadb', list: 'docker.io/kolla', allowed: false },
+    { image: 'Docker.io/kolla/keystone', list: 'docker.io/kolla', allowed: false },
+    { image: 'quay.io/openstack.kolla/keystone', list: '', allowed: false },
+  ])('$image, where $list may run: $allowed', ({ image, list, allowed }) => {
     const allowedImages = list.split(', ').filter((each) => each !== '');
-    expect(isAllowed(image, { ...defaultSettings, imagePrefix: 'none.example', allowedImages })).toBe(is);
-    expect(refusal({ spec: { image } }, null, list) === undefined).toBe(is);
-    expect(refusal({ spec: { nova: { image } } }, { spec: {} }, list) === undefined).toBe(is);
+    expect(isImageAllowed(image, { ...defaultOperatorConfig, imagePrefix: 'none.example', allowedImages })).toBe(
+      allowed,
+    );
+    expect(rejectionMessage({ spec: { image } }, null, list) === undefined).toBe(allowed);
+    expect(rejectionMessage({ spec: { nova: { image } } }, { spec: {} }, list) === undefined).toBe(allowed);
   });
 
   it('not one whose name is longer than a registry takes, though it begins as one that is', () => {
-    const ask = (length: number): boolean =>
-      isAllowed(`one.example/${'a'.repeat(length)}`, { ...defaultSettings, allowedImages: ['one.example'] });
-    expect([ask(400), ask(600)]).toEqual([true, false]);
+    const isAllowedWithLength = (length: number): boolean =>
+      isImageAllowed(`one.example/${'a'.repeat(length)}`, { ...defaultOperatorConfig, allowedImages: ['one.example'] });
+    expect([isAllowedWithLength(400), isAllowedWithLength(600)]).toEqual([true, false]);
   });
 
   it.each([
@@ -71,22 +73,24 @@ describe('an image is allowed, by the operator and by the policy that it ships',
     { imagePrefix: 'kolla', image: 'docker.io/kolla/keystone' },
     { imagePrefix: 'docker.io/kolla', image: 'kolla/keystone' },
   ])('$image comes from where images come from, $imagePrefix, whatever is listed', ({ imagePrefix, image }) => {
-    expect(isAllowed(image, { ...defaultSettings, imagePrefix })).toBe(true);
-    expect(isAllowed(`example.com/${image}`, { ...defaultSettings, imagePrefix })).toBe(false);
+    expect(isImageAllowed(image, { ...defaultOperatorConfig, imagePrefix })).toBe(true);
+    expect(isImageAllowed(`example.com/${image}`, { ...defaultOperatorConfig, imagePrefix })).toBe(false);
   });
 });
 
 describe('the admission policy', () => {
   it('names the field, the image and the list', () => {
     const spec = { keystone: { image: 'one.example/a:1' }, glance: { image: 'quay.io/b' }, nova: {} };
-    const message = refusal({ spec }, null, 'quay.io');
+    const message = rejectionMessage({ spec }, null, 'quay.io');
     expect(message).toEqual(mentioning('spec.keystone.image', 'one.example/a:1', 'quay.io'));
     expect(message).not.toMatch(/glance|nova|quay\.io\/b/);
   });
 
   it('lets a resource be changed whose image it would not admit today, and not to another such image', () => {
-    const of = (image: string) => ({ spec: { image } });
-    expect(refusal(of('one.example/a:1'), of('one.example/a:1'), 'quay.io')).toBeUndefined();
-    expect(refusal(of('one.example/a:2'), of('one.example/a:1'), 'quay.io')).toContain('one.example/a:2');
+    const withImage = (image: string) => ({ spec: { image } });
+    expect(rejectionMessage(withImage('one.example/a:1'), withImage('one.example/a:1'), 'quay.io')).toBeUndefined();
+    expect(rejectionMessage(withImage('one.example/a:2'), withImage('one.example/a:1'), 'quay.io')).toContain(
+      'one.example/a:2',
+    );
   });
 });

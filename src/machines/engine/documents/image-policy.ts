@@ -1,16 +1,16 @@
-import type { Kind } from '../kind.ts';
-import { GROUP } from '../resource.ts';
-import { crdFor } from './crd.ts';
+import type { KindDefinition } from '../kind.ts';
+import { API_GROUP } from '../resource.ts';
+import { buildCrd } from './crd.ts';
 
-const name = `allowed-images.${GROUP}`;
+const name = `allowed-images.${API_GROUP}`;
 
 /**
  * The rule of `isAllowed`, said by the API server before anything is stored: an admission policy and its binding. The list
  * is in it and no parameter: an API server that has once seen the last binding with a ConfigMap go reads none again
  * (kubernetes/kubernetes#130887), and would go by the old one for ever.
  */
-export function imagePolicyFor(kinds: readonly Kind[], images: string): readonly object[] {
-  const fields = [...new Set(kinds.flatMap((kind) => imageFields(crdFor(kind))))].sort();
+export function buildImageAdmissionPolicy(kinds: readonly KindDefinition[], images: string): readonly object[] {
+  const fields = [...new Set(kinds.flatMap((kind) => imageFields(buildCrd(kind))))].sort();
   const apiVersion = 'admissionregistration.k8s.io/v1';
   return [
     {
@@ -21,7 +21,7 @@ export function imagePolicyFor(kinds: readonly Kind[], images: string): readonly
         matchConstraints: {
           resourceRules: [
             {
-              apiGroups: [GROUP],
+              apiGroups: [API_GROUP],
               apiVersions: ['*'],
               operations: ['CREATE', 'UPDATE'],
               resources: kinds.map(({ type }) => type.plural).sort(),
@@ -31,11 +31,11 @@ export function imagePolicyFor(kinds: readonly Kind[], images: string): readonly
         variables: [
           // config/kustomization.yaml puts the list that the operator has between these quotes.
           { name: 'list', expression: `'${images}'` },
-          { name: 'allowed', expression: allowed },
-          { name: 'images', expression: imagesIn(fields) },
-          { name: 'refused', expression: refused },
+          { name: 'allowed', expression: allowedPrefixesExpression },
+          { name: 'images', expression: imagesExpression(fields) },
+          { name: 'refused', expression: rejectedFieldsExpression },
         ],
-        validations: [{ expression: 'variables.refused.size() == 0', messageExpression: message }],
+        validations: [{ expression: 'variables.refused.size() == 0', messageExpression: rejectionMessageExpression }],
       },
     },
     {
@@ -50,16 +50,16 @@ export function imagePolicyFor(kinds: readonly Kind[], images: string): readonly
   ];
 }
 
-const allowed = "variables.list.split(',').map(prefix, prefix.trim()).filter(prefix, prefix != '')";
+const allowedPrefixesExpression = "variables.list.split(',').map(prefix, prefix.trim()).filter(prefix, prefix != '')";
 
 /** Field → image, of the resource as it is to be and of the one that it was. */
-function imagesIn(fields: readonly string[]): string {
+function imagesExpression(fields: readonly string[]): string {
   const entries = fields.map((field) => `  '${field}': it.?${field.replaceAll('.', '.?')}.orValue(''),`);
   return `[dyn(object), dyn(oldObject)].map(it, it == null ? {} : {\n${entries.join('\n')}\n})`;
 }
 
 /** Fields with another image than before, whose whole name does not begin with anything in the list. */
-const refused = `variables.images[0].filter(field,
+const rejectedFieldsExpression = `variables.images[0].filter(field,
   variables.images[0][field] != '' &&
   !(field in variables.images[1] && variables.images[1][field] == variables.images[0][field]) &&
   [variables.images[0][field]].map(image,
@@ -73,7 +73,7 @@ const refused = `variables.images[0].filter(field,
   ))
 )`;
 
-const message = `variables.refused.map(field, field + ' ' + variables.images[0][field]).join(', ') +
+const rejectionMessageExpression = `variables.refused.map(field, field + ' ' + variables.images[0][field]).join(', ') +
 ' must be an allowed image (allowed: ' + variables.allowed.join(', ') +
 '). Use an allowed image, or ask the cluster administrator to add this image to the allowed images'`;
 
@@ -85,14 +85,14 @@ interface Schema {
 /** `spec.image`, `spec.keystone.image`: wherever a spec names one. */
 function imageFields(crd: object): string[] {
   const { spec } = crd as { spec: { versions: { schema: { openAPIV3Schema: Schema } }[] } };
-  const found: string[] = [];
+  const paths: string[] = [];
   const walk = ({ properties = {} }: Schema, path: readonly string[]): void => {
     for (const [key, inner] of Object.entries(properties)) {
-      if (key === 'image' && inner.type === 'string') found.push([...path, key].join('.'));
+      if (key === 'image' && inner.type === 'string') paths.push([...path, key].join('.'));
       walk(inner, [...path, key]);
     }
   };
   for (const { schema } of spec.versions)
     walk({ properties: { spec: schema.openAPIV3Schema.properties?.['spec'] ?? {} } }, []);
-  return found;
+  return paths;
 }

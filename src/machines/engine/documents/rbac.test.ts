@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { conditionOf, isReady, namespace, testCloud } from '../../../../test/support/cloud.ts';
+import { conditionOf, isReady, namespace, createTestCluster } from '../../../../test/support/cloud.ts';
 import type { KubeClient } from '../../../kube/client.ts';
 import { ApiError } from '../../../kube/errors.ts';
 import { Builtin, type ResourceType } from '../../../kube/object.ts';
 import { kinds } from '../../index.ts';
-import { leaseRules, ownRules, rulesFor, type PolicyRule } from './rbac.ts';
+import { leaderElectionRules, operatorNamespaceRules, buildRbacRules, type PolicyRule } from './rbac.ts';
 
-const { within, outside } = rulesFor(kinds);
-const rules = [...within, ...outside];
-const all = [...rules, ...ownRules];
+const { namespaced, clusterScoped } = buildRbacRules(kinds);
+const rules = [...namespaced, ...clusterScoped];
+const all = [...rules, ...operatorNamespaceRules];
 
 describe('the rules', () => {
   it('name everything: no wildcard, nothing empty, nothing twice', () => {
@@ -54,12 +54,14 @@ describe('the rules', () => {
   });
 
   it('outside of namespaces let nothing be changed: reviews leave nothing behind', () => {
-    const changing = outside.filter(({ verbs }) => verbs.some((verb) => !['get', 'list', 'watch'].includes(verb)));
-    expect(changing.flatMap(({ resources }) => resources)).toEqual(['tokenreviews', 'subjectaccessreviews']);
+    const mutating = clusterScoped.filter(({ verbs }) =>
+      verbs.some((verb) => !['get', 'list', 'watch'].includes(verb)),
+    );
+    expect(mutating.flatMap(({ resources }) => resources)).toEqual(['tokenreviews', 'subjectaccessreviews']);
   });
 
   it('of its own namespace name the objects, but for making them', () => {
-    for (const rule of ownRules) {
+    for (const rule of operatorNamespaceRules) {
       if (!rule.verbs.includes('create')) expect(rule.resourceNames?.length).toBeGreaterThan(0);
     }
   });
@@ -76,14 +78,14 @@ interface Request {
 /** How it is installed: a ClusterRole for everywhere, or a Role of one namespace and nothing besides. */
 interface Installation {
   readonly rules: readonly PolicyRule[];
-  readonly only?: string;
+  readonly onlyNamespace?: string;
 }
 
 /** What an API server with these rules alone would say. */
-function isAllowed({ rules, only }: Installation, { verb, type, subresource, namespace }: Request): boolean {
+function isAllowed({ rules, onlyNamespace }: Installation, { verb, type, subresource, namespace }: Request): boolean {
   const name = subresource === undefined ? type.plural : `${type.plural}/${subresource}`;
   return (
-    (only === undefined || (type.namespaced && namespace === only)) &&
+    (onlyNamespace === undefined || (type.namespaced && namespace === onlyNamespace)) &&
     rules.some(
       (rule) => rule.apiGroups.includes(type.group) && rule.resources.includes(name) && rule.verbs.includes(verb),
     )
@@ -91,47 +93,47 @@ function isAllowed({ rules, only }: Installation, { verb, type, subresource, nam
 }
 
 /** A client that has these rights and no others; what it was refused stands in `refused`. */
-function restricted(
+function restrictedClient(
   installation: Installation,
   client: KubeClient,
-  refused: Set<string>,
-  done: Set<string>,
+  deniedRequests: Set<string>,
+  allowedRequests: Set<string>,
 ): KubeClient {
-  const ask = async (request: Request): Promise<void> => {
+  const authorize = async (request: Request): Promise<void> => {
     const name = `${request.verb} ${request.type.plural}${request.subresource === undefined ? '' : `/${request.subresource}`}`;
     if (!isAllowed(installation, request)) {
-      refused.add(name);
+      deniedRequests.add(name);
       throw new ApiError('Forbidden', `cannot ${name}`, { code: 403 });
     }
-    done.add(name);
+    allowedRequests.add(name);
   };
   return {
     get: async (type, ref, options) => (
-      await ask({ verb: 'get', type, namespace: ref.namespace }),
+      await authorize({ verb: 'get', type, namespace: ref.namespace }),
       client.get(type, ref, options)
     ),
     list: async (type, options) => (
-      await ask({ verb: 'list', type, namespace: options?.namespace }),
+      await authorize({ verb: 'list', type, namespace: options?.namespace }),
       client.list(type, options)
     ),
     watch: (type, options) => {
       if (!isAllowed(installation, { verb: 'watch', type, namespace: options.namespace }))
-        refused.add(`watch ${type.plural}`);
+        deniedRequests.add(`watch ${type.plural}`);
       return client.watch(type, options);
     },
     create: async (type, object, options) => (
-      await ask({ verb: 'create', type, namespace: object.metadata.namespace }),
+      await authorize({ verb: 'create', type, namespace: object.metadata.namespace }),
       client.create(type, object, options)
     ),
     apply: async (type, object, options) => {
       // An apply is a patch, and a create too where there is nothing yet.
       const { namespace, resourceVersion } = object.metadata;
-      await ask({ verb: 'patch', type, namespace });
-      if (resourceVersion === '1') await ask({ verb: 'create', type, namespace });
+      await authorize({ verb: 'patch', type, namespace });
+      if (resourceVersion === '1') await authorize({ verb: 'create', type, namespace });
       return client.apply(type, object, options);
     },
     replace: async (type, object, options) => {
-      await ask({
+      await authorize({
         verb: 'update',
         type,
         subresource: options?.subresource,
@@ -140,11 +142,11 @@ function restricted(
       return client.replace(type, object, options);
     },
     mergePatch: async (type, ref, patch, options) => {
-      await ask({ verb: 'patch', type, subresource: options?.subresource, namespace: ref.namespace });
+      await authorize({ verb: 'patch', type, subresource: options?.subresource, namespace: ref.namespace });
       return client.mergePatch(type, ref, patch, options);
     },
     delete: async (type, ref, options) => (
-      await ask({ verb: 'delete', type, namespace: ref.namespace }),
+      await authorize({ verb: 'delete', type, namespace: ref.namespace }),
       client.delete(type, ref, options)
     ),
   };
@@ -155,8 +157,8 @@ describe('the rules are enough', () => {
     { with: 'those for the whole cluster', rules: all, options: {}, denied: [] },
     {
       with: 'the Role of one namespace alone',
-      rules: [...within, ...leaseRules],
-      only: namespace,
+      rules: [...namespaced, ...leaderElectionRules],
+      onlyNamespace: namespace,
       options: { namespace, ownNamespace: namespace },
       // It asks, and goes on without an answer.
       denied: ['get customresourcedefinitions', 'get namespaces', 'list storageclasses'],
@@ -164,62 +166,66 @@ describe('the rules are enough', () => {
   ])(
     'for a whole life, with $with: up, damaged, rotated, grown, its volume lost, and deleted with its data',
     async ({ options, denied, ...installation }) => {
-      const cloud = await testCloud();
-      const refused = new Set<string>();
-      const done = new Set<string>();
-      const operator = await cloud.start({
+      const harness = await createTestCluster();
+      const deniedRequests = new Set<string>();
+      const allowedRequests = new Set<string>();
+      const operator = await harness.start({
         ...options,
-        client: restricted(installation, cloud.world.client(), refused, done),
+        client: restrictedClient(installation, harness.world.client(), deniedRequests, allowedRequests),
       });
       const resources = ['MariaDB', 'Memcached', 'Keystone'] as const;
       const storageClass = { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', metadata: { name: 'fast' } };
-      await cloud.admin.create(Builtin.StorageClass, {
+      await harness.admin.create(Builtin.StorageClass, {
         ...storageClass,
         provisioner: 'test',
         allowVolumeExpansion: true,
       });
       const storage = { storage: { storageClassName: 'fast' } };
       for (const kind of resources)
-        await cloud.apply(kind, kind.toLowerCase(), {
+        await harness.apply(kind, kind.toLowerCase(), {
           deletionPolicy: 'Delete',
           ...(kind === 'MariaDB' ? storage : {}),
         });
-      const ready = () => resources.every((kind) => isReady(cloud.cr(kind, kind.toLowerCase())));
-      expect(await cloud.clock.until(ready)).toBe(true);
+      const ready = () => resources.every((kind) => isReady(harness.cr(kind, kind.toLowerCase())));
+      expect(await harness.clock.advanceUntil(ready)).toBe(true);
 
-      const at = (name: string) => ({ namespace, name });
-      const note = (value: Record<string, string>) => ({ metadata: { annotations: value } });
-      await cloud.admin.mergePatch(Builtin.Deployment, at('keystone-api'), { spec: { replicas: 3 } });
-      await cloud.admin.mergePatch(Builtin.Secret, at('keystone-fernet-keys'), { metadata: { labels: null } });
-      await cloud.admin.mergePatch(Builtin.Service, at('memcached'), { metadata: { labels: null } });
-      await cloud.admin.mergePatch(
-        cloud.typeOf('Keystone'),
-        at('keystone'),
-        note({ 'openstack.k8s.io/rotate': 'db-password=1' }),
+      const ref = (name: string) => ({ namespace, name });
+      const annotationPatch = (value: Record<string, string>) => ({ metadata: { annotations: value } });
+      await harness.admin.mergePatch(Builtin.Deployment, ref('keystone-api'), { spec: { replicas: 3 } });
+      await harness.admin.mergePatch(Builtin.Secret, ref('keystone-fernet-keys'), { metadata: { labels: null } });
+      await harness.admin.mergePatch(Builtin.Service, ref('memcached'), { metadata: { labels: null } });
+      await harness.admin.mergePatch(
+        harness.typeOf('Keystone'),
+        ref('keystone'),
+        annotationPatch({ 'openstack.k8s.io/rotate': 'db-password=1' }),
       );
-      await cloud.admin.mergePatch(cloud.typeOf('MariaDB'), at('mariadb'), { spec: { storage: { size: '20Gi' } } });
-      await cloud.clock.advance(120_000);
-      expect(await cloud.clock.until(ready)).toBe(true);
+      await harness.admin.mergePatch(harness.typeOf('MariaDB'), ref('mariadb'), {
+        spec: { storage: { size: '20Gi' } },
+      });
+      await harness.clock.advance(120_000);
+      expect(await harness.clock.advanceUntil(ready)).toBe(true);
 
       // The claim with the data loses its labels: it has to be looked for by name.
-      await cloud.admin.mergePatch(Builtin.PersistentVolumeClaim, at('data-mariadb-0'), { metadata: { labels: null } });
-      await cloud.clock.advance(120_000);
-      expect(await cloud.clock.until(ready)).toBe(true);
-      expect(cloud.get(Builtin.PersistentVolumeClaim, 'data-mariadb-0')?.metadata.labels).toBeDefined();
+      await harness.admin.mergePatch(Builtin.PersistentVolumeClaim, ref('data-mariadb-0'), {
+        metadata: { labels: null },
+      });
+      await harness.clock.advance(120_000);
+      expect(await harness.clock.advanceUntil(ready)).toBe(true);
+      expect(harness.get(Builtin.PersistentVolumeClaim, 'data-mariadb-0')?.metadata.labels).toBeDefined();
 
       for (const kind of [...resources].reverse()) {
-        await cloud.admin.delete(cloud.typeOf(kind), at(kind.toLowerCase()));
-        const gone = await cloud.clock.until(() => cloud.cr(kind, kind.toLowerCase()) === undefined);
-        expect([kind, gone, conditionOf(cloud.cr(kind, kind.toLowerCase()), 'Ready')?.message]).toEqual([
+        await harness.admin.delete(harness.typeOf(kind), ref(kind.toLowerCase()));
+        const isDeleted = await harness.clock.advanceUntil(() => harness.cr(kind, kind.toLowerCase()) === undefined);
+        expect([kind, isDeleted, conditionOf(harness.cr(kind, kind.toLowerCase()), 'Ready')?.message]).toEqual([
           kind,
           true,
           undefined,
         ]);
       }
       operator.kill();
-      cloud.world.stop();
-      expect([...refused].sort()).toEqual(denied);
-      expect([...done]).toEqual(
+      harness.world.stop();
+      expect([...deniedRequests].sort()).toEqual(denied);
+      expect([...allowedRequests]).toEqual(
         expect.arrayContaining([
           'get persistentvolumeclaims',
           'delete statefulsets',

@@ -3,12 +3,12 @@ import {
   Builtin,
   Certificate,
   HTTPRoute,
-  resourceName,
+  qualifiedResourceName,
   type ResourceType,
 } from '../../../kube/object.ts';
-import type { Child } from '../child.ts';
-import type { Kind } from '../kind.ts';
-import { GROUP } from '../resource.ts';
+import type { ManagedResource } from '../child.ts';
+import type { KindDefinition } from '../kind.ts';
+import { API_GROUP } from '../resource.ts';
 
 /** rbac.authorization.k8s.io/v1 PolicyRule. */
 export interface PolicyRule {
@@ -20,7 +20,7 @@ export interface PolicyRule {
 }
 
 /** What each verb of a child asks of the API; an apply that creates needs `create` too. */
-const needed: Readonly<Record<Child<unknown>['verb'], readonly string[]>> = {
+const apiVerbsByEffect: Readonly<Record<ManagedResource<unknown>['verb'], readonly string[]>> = {
   generate: ['get', 'list', 'watch', 'create', 'patch', 'delete'],
   require: ['get', 'list', 'watch'],
   apply: ['get', 'list', 'watch', 'create', 'patch'],
@@ -44,84 +44,84 @@ const deletable: readonly string[] = [
   Builtin.ConfigMap,
   Certificate,
   Builtin.Ingress,
-].map(resourceName);
+].map(qualifiedResourceName);
 
-const order = ['get', 'list', 'watch', 'create', 'update', 'patch', 'delete'];
+const verbOrder = ['get', 'list', 'watch', 'create', 'update', 'patch', 'delete'];
 
 /** What the operator does with the resources of these kinds: a Role is enough for the first, only a ClusterRole gives the second. */
-export interface Rules {
+export interface RbacRules {
   /** In the namespace of a cloud. */
-  readonly within: readonly PolicyRule[];
+  readonly namespaced: readonly PolicyRule[];
   /** With what is in no namespace. It only reads there, and goes on without. */
-  readonly outside: readonly PolicyRule[];
+  readonly clusterScoped: readonly PolicyRule[];
 }
 
 /** Exactly what it does, and nothing else; the same for any namespace. */
-export function rulesFor(kinds: readonly Kind[]): Rules {
+export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
   const verbs = new Map<string, { type: ResourceType; verbs: Set<string> }>();
-  const need = (type: ResourceType, ...list: readonly string[]): void => {
-    const name = resourceName(type);
+  const grant = (type: ResourceType, ...list: readonly string[]): void => {
+    const name = qualifiedResourceName(type);
     const entry = verbs.get(name) ?? { type, verbs: new Set() };
     list.forEach((verb) => entry.verbs.add(verb));
     verbs.set(name, entry);
   };
-  const made = new Set<string>();
-  for (const child of kinds.flatMap((kind) => [...kind.children, ...(kind.plan.cleanUp ?? [])])) {
-    if (child.type.group === GROUP) {
-      made.add(child.type.plural);
+  const nestedPlurals = new Set<string>();
+  for (const managed of kinds.flatMap((kind) => [...kind.managedResources, ...(kind.plan.cleanUp ?? [])])) {
+    if (managed.type.group === API_GROUP) {
+      nestedPlurals.add(managed.type.plural);
       continue;
     }
-    need(child.type, ...needed[child.verb]);
-    if (deletable.includes(resourceName(child.type))) need(child.type, 'delete');
-    if (child.type === Builtin.StatefulSet) need(Builtin.Pod, 'delete');
-    if (child.verb === 'claim') need(Builtin.StorageClass, 'list', 'watch');
-    if (child.type === Builtin.DaemonSet)
-      for (const type of [Builtin.Namespace, Builtin.Node]) need(type, 'list', 'watch');
+    grant(managed.type, ...apiVerbsByEffect[managed.verb]);
+    if (deletable.includes(qualifiedResourceName(managed.type))) grant(managed.type, 'delete');
+    if (managed.type === Builtin.StatefulSet) grant(Builtin.Pod, 'delete');
+    if (managed.verb === 'claim') grant(Builtin.StorageClass, 'list', 'watch');
+    if (managed.type === Builtin.DaemonSet)
+      for (const type of [Builtin.Namespace, Builtin.Node]) grant(type, 'list', 'watch');
   }
-  need(Builtin.Pod, 'list', 'watch');
-  need(Builtin.Namespace, 'get');
+  grant(Builtin.Pod, 'list', 'watch');
+  grant(Builtin.Namespace, 'get');
   // Written for `kubectl describe`, read for the web view.
-  need(Builtin.Event, 'list', 'create', 'patch');
+  grant(Builtin.Event, 'list', 'create', 'patch');
   const plurals = kinds.map((kind) => kind.type.plural).sort();
-  const builtin = (namespaced: boolean): PolicyRule[] =>
+  const builtinRules = (isNamespaced: boolean): PolicyRule[] =>
     [...verbs.values()]
-      .filter(({ type }) => type.namespaced === namespaced)
+      .filter(({ type }) => type.namespaced === isNamespaced)
       .map(({ type, verbs: set }) => ({
         apiGroups: [type.group],
         resources: [type.plural],
-        verbs: order.filter((verb) => set.has(verb)),
+        verbs: verbOrder.filter((verb) => set.has(verb)),
       }));
-  const within = [
+  const namespaced = [
     ...[
-      { resources: plurals.filter((plural) => !made.has(plural)), verbs: ['get', 'list', 'watch', 'patch'] },
+      { resources: plurals.filter((plural) => !nestedPlurals.has(plural)), verbs: ['get', 'list', 'watch', 'patch'] },
       // Those that another resource is made of.
-      { resources: [...made].sort(), verbs: ['get', 'list', 'watch', 'create', 'patch', 'delete'] },
+      { resources: [...nestedPlurals].sort(), verbs: ['get', 'list', 'watch', 'create', 'patch', 'delete'] },
     ]
       .filter(({ resources }) => resources.length > 0)
-      .map((rule) => ({ apiGroups: [GROUP], ...rule })),
-    { apiGroups: [GROUP], resources: plurals.map((plural) => `${plural}/status`), verbs: ['update'] },
+      .map((rule) => ({ apiGroups: [API_GROUP], ...rule })),
+    { apiGroups: [API_GROUP], resources: plurals.map((plural) => `${plural}/status`), verbs: ['update'] },
     // For clusters that let only those block an owner's deletion who may change its finalizers.
-    { apiGroups: [GROUP], resources: plurals.map((plural) => `${plural}/finalizers`), verbs: ['update'] },
-    ...builtin(true),
+    { apiGroups: [API_GROUP], resources: plurals.map((plural) => `${plural}/finalizers`), verbs: ['update'] },
+    ...builtinRules(true),
   ];
-  const outside = [
-    ...builtin(false),
+  const clusterScoped = [
+    ...builtinRules(false),
     // Whether a kind is being taken away with all of its resources.
     {
       apiGroups: [Builtin.CustomResourceDefinition.group],
       resources: [Builtin.CustomResourceDefinition.plural],
-      resourceNames: kinds.map(({ type }) => resourceName(type)).sort(),
+      resourceNames: kinds.map(({ type }) => qualifiedResourceName(type)).sort(),
       verbs: ['get'],
     },
     // Who looks at the web view, and what they may see.
     { apiGroups: ['authentication.k8s.io'], resources: ['tokenreviews'], verbs: ['create'] },
     { apiGroups: ['authorization.k8s.io'], resources: ['subjectaccessreviews'], verbs: ['create'] },
   ];
-  return { within, outside };
+  return { namespaced, clusterScoped };
 }
 
 /** The lock of the leader, in the operator's own namespace. */
-export const leaseRules: readonly PolicyRule[] = [
+export const leaderElectionRules: readonly PolicyRule[] = [
   { apiGroups: ['coordination.k8s.io'], resources: ['leases'], verbs: ['create'] },
   {
     apiGroups: ['coordination.k8s.io'],
@@ -132,8 +132,8 @@ export const leaseRules: readonly PolicyRule[] = [
 ];
 
 /** What it does in its own namespace, where that is no cloud's: the lock of the leader, and the key of its digests. */
-export const ownRules: readonly PolicyRule[] = [
-  ...leaseRules,
+export const operatorNamespaceRules: readonly PolicyRule[] = [
+  ...leaderElectionRules,
   { apiGroups: [''], resources: ['secrets'], verbs: ['create'] },
   {
     apiGroups: [''],

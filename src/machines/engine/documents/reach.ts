@@ -1,7 +1,7 @@
-import { reachedBy, type Kind } from '../kind.ts';
+import { resolveIngressRules, type KindDefinition } from '../kind.ts';
 
 /** Returns the port reference page in Markdown. */
-export function reachFor(kinds: readonly Kind[]): string {
+export function renderPortReference(kinds: readonly KindDefinition[]): string {
   const rows = kinds
     .flatMap((kind) => rowsOf(kind, kinds))
     .map((cells) => `| ${cells.join(' | ')} |`)
@@ -21,14 +21,24 @@ export function reachFor(kinds: readonly Kind[]): string {
   return `${text}\n`;
 }
 
-function rowsOf(kind: Kind, kinds: readonly Kind[]): (readonly string[])[] {
-  const { anybody = [], users = [], others = {}, nodes = [], kinds: using } = reachedBy(kind, kinds);
-  const ports = [...new Set([anybody, users, nodes, ...Object.values(others)].flat())];
+function rowsOf(kind: KindDefinition, kinds: readonly KindDefinition[]): (readonly string[])[] {
+  const {
+    publicPorts = [],
+    dependents = [],
+    otherKinds = {},
+    nodes = [],
+    dependentKinds,
+  } = resolveIngressRules(kind, kinds);
+  const ports = [...new Set([publicPorts, dependents, nodes, ...Object.values(otherKinds)].flat())];
   return ports.map((port) => {
-    const besides = Object.entries(others).flatMap(([name, open]) => (open.includes(port) ? [name] : []));
-    const who = anybody.includes(port)
+    const otherClients = Object.entries(otherKinds).flatMap(([name, open]) => (open.includes(port) ? [name] : []));
+    const clients = publicPorts.includes(port)
       ? ['Any client']
-      : [...(users.includes(port) ? using : []), ...besides, ...(nodes.includes(port) ? ['Nodes'] : [])];
-    return [kind.declaration.kind, String(port), who.join(', ')];
+      : [
+          ...(dependents.includes(port) ? dependentKinds : []),
+          ...otherClients,
+          ...(nodes.includes(port) ? ['Nodes'] : []),
+        ];
+    return [kind.declaration.kind, String(port), clients.join(', ')];
   });
 }

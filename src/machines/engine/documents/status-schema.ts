@@ -1,13 +1,13 @@
-import { needs } from '../status/needs.ts';
+import { blockerCategories } from '../status/needs.ts';
 
 type Schema = Record<string, unknown>;
 type Properties = Record<string, Schema>;
 
 // The bounds are far above what the operator writes. They limit other clients that are allowed to update a status.
-const NAME = 1024;
-const MESSAGE = 32_768;
+const MAX_NAME_LENGTH = 1024;
+const MAX_MESSAGE_LENGTH = 32_768;
 /** The inputs of a Job can include a list of nodes. */
-const JOB_INPUT = 65_536;
+const MAX_JOB_INPUT_LENGTH = 65_536;
 
 const string = (maxLength: number): Schema => ({ type: 'string', maxLength });
 const text = (maxLength: number, description: string): Schema => ({ ...string(maxLength), description });
@@ -29,21 +29,24 @@ const condition = {
       enum: ['True', 'False', 'Unknown'],
       description: 'Status of the condition: True, False or Unknown.',
     },
-    reason: { ...text(NAME, 'Machine-readable reason for the status of the condition, in CamelCase.'), minLength: 1 },
-    message: text(MESSAGE, 'Human-readable explanation of the status of the condition.'),
+    reason: {
+      ...text(MAX_NAME_LENGTH, 'Machine-readable reason for the status of the condition, in CamelCase.'),
+      minLength: 1,
+    },
+    message: text(MAX_MESSAGE_LENGTH, 'Human-readable explanation of the status of the condition.'),
     lastTransitionTime: { ...text(64, 'Time at which the status of the condition last changed.'), format: 'date-time' },
     observedGeneration: { ...integer('Value of metadata.generation when the condition was set.', 'int64'), minimum: 0 },
   },
 };
 
 const cause = object({
-  kind: text(NAME, 'Kind of the Kubernetes object that prevents this custom resource from being Ready.'),
-  name: text(NAME, 'Name of the Kubernetes object that prevents this custom resource from being Ready.'),
-  reason: text(NAME, 'Machine-readable reason why this resource is not Ready, such as JobFailed.'),
+  kind: text(MAX_NAME_LENGTH, 'Kind of the Kubernetes object that prevents this custom resource from being Ready.'),
+  name: text(MAX_NAME_LENGTH, 'Name of the Kubernetes object that prevents this custom resource from being Ready.'),
+  reason: text(MAX_NAME_LENGTH, 'Machine-readable reason why this resource is not Ready, such as JobFailed.'),
   since: text(64, 'Time at which the reported problem began to block this custom resource, in RFC 3339 format.'),
   needs: {
     type: 'string',
-    enum: [...needs],
+    enum: [...blockerCategories],
     description:
       'Indicates what must happen before reconciliation can continue. Wait: an operation is in progress. Dependency: another custom resource must change first. Retry: an operation failed and is retried automatically. UserAction: an administrator must intervene.',
   },
@@ -52,10 +55,10 @@ const cause = object({
 const outage = object({
   startTime: text(64, 'Time at which the outage started. Omitted if the start time is unknown.'),
   endTime: text(64, 'Time at which the outage ended. Omitted while the outage is ongoing.'),
-  kind: text(NAME, 'Kind of the object that caused the outage.'),
-  name: text(NAME, 'Name of the object that caused the outage.'),
-  reason: text(NAME, 'Machine-readable reason for the outage, in CamelCase.'),
-  message: text(MESSAGE, 'Human-readable explanation of the outage.'),
+  kind: text(MAX_NAME_LENGTH, 'Kind of the object that caused the outage.'),
+  name: text(MAX_NAME_LENGTH, 'Name of the object that caused the outage.'),
+  reason: text(MAX_NAME_LENGTH, 'Machine-readable reason for the outage, in CamelCase.'),
+  message: text(MAX_MESSAGE_LENGTH, 'Human-readable explanation of the outage.'),
   count: integer(
     'Number of outages that this entry represents. Outages that the same object causes again within 10 minutes are merged into one entry.',
   ),
@@ -66,63 +69,75 @@ const outage = object({
 });
 
 const attempt = object({
-  key: internal(string(JOB_INPUT), 'Inputs of the Job that failed. The failure count restarts when they change.'),
+  key: internal(
+    string(MAX_JOB_INPUT_LENGTH),
+    'Inputs of the Job that failed. The failure count restarts when they change.',
+  ),
   failures: integer('Internal. Number of times that the Job has failed since its image or configuration last changed.'),
 });
 
 const checkpoint = object({
   owner: internal(
-    string(NAME),
+    string(MAX_NAME_LENGTH),
     'UID of the custom resource for which this checkpoint (the record of completed work) was last written.',
   ),
   dataID: internal(
-    string(NAME),
+    string(MAX_NAME_LENGTH),
     'Identifier of the stored data that this custom resource uses. Used to detect a replaced volume.',
   ),
-  release: internal(string(NAME), 'OpenStack release that the operator has recorded for this custom resource.'),
+  release: internal(
+    string(MAX_NAME_LENGTH),
+    'OpenStack release that the operator has recorded for this custom resource.',
+  ),
   jobs: internal(
-    map(map(string(JOB_INPUT))),
+    map(map(string(MAX_JOB_INPUT_LENGTH))),
     'Inputs with which each Job last succeeded. A Job reruns when its inputs change.',
   ),
   completed: internal(
-    map(string(NAME)),
+    map(string(MAX_NAME_LENGTH)),
     'Workloads and child resources that have completed a rollout, with the image of each workload.',
   ),
   digests: internal(
-    map(string(NAME)),
+    map(string(MAX_NAME_LENGTH)),
     'Digests of the generated Secret values. Used to detect lost or modified values.',
   ),
-  volumes: internal(map(string(NAME)), 'UID of each PersistentVolumeClaim. Used to detect replaced volumes.'),
+  volumes: internal(
+    map(string(MAX_NAME_LENGTH)),
+    'UID of each PersistentVolumeClaim. Used to detect replaced volumes.',
+  ),
   jobOutputs: internal(
-    map(string(MESSAGE)),
+    map(string(MAX_MESSAGE_LENGTH)),
     'Results of completed Jobs, and the software versions that have written to each volume.',
   ),
   handledRequests: internal(
-    map(string(MESSAGE)),
+    map(string(MAX_MESSAGE_LENGTH)),
     'Last processed value of each annotation that requests an action, such as a password rotation.',
   ),
 });
 
 const transition = object({
-  at: internal(string(NAME), 'Time of the state transition.'),
-  from: internal(string(NAME), 'State before the transition.'),
-  to: internal(string(NAME), 'State after the transition.'),
-  why: internal(string(MESSAGE), 'Cause of the state transition.'),
+  at: internal(string(MAX_NAME_LENGTH), 'Time of the state transition.'),
+  from: internal(string(MAX_NAME_LENGTH), 'State before the transition.'),
+  to: internal(string(MAX_NAME_LENGTH), 'State after the transition.'),
+  why: internal(string(MAX_MESSAGE_LENGTH), 'Cause of the state transition.'),
 });
 
 const machine = object({
   version: integer('Internal. Version of the state machine definition that wrote this status.'),
-  state: internal(string(NAME), 'Current state of the state machine.'),
-  since: internal(string(NAME), 'Time at which the state machine entered its current state.'),
-  servingSince: internal(string(NAME), 'Time since which the service has been available without interruption.'),
-  retryAt: internal(string(NAME), 'Time at which the operator retries the failed step.'),
+  state: internal(string(MAX_NAME_LENGTH), 'Current state of the state machine.'),
+  since: internal(string(MAX_NAME_LENGTH), 'Time at which the state machine entered its current state.'),
+  servingSince: internal(
+    string(MAX_NAME_LENGTH),
+    'Time since which the service has been available without interruption.',
+  ),
+  retryAt: internal(string(MAX_NAME_LENGTH), 'Time at which the operator retries the failed step.'),
   attempts: internal(map(attempt), 'Failed attempts of each Job. Used to calculate the retry delay.'),
   checkpoint: internal(
     checkpoint,
     'Record of completed work, which prevents Jobs such as database migrations from running twice.',
   ),
   signature: internal(
-    string(NAME),
+    string(MAX_NAME_LENGTH),
     'Cryptographic signature that proves that the operator, and not another client, wrote the image names in the checkpoint (the record of completed work).',
   ),
   history: internal(
@@ -132,7 +147,7 @@ const machine = object({
 });
 
 /** Returns the status schema of a CRD: the fields that all kinds share, and the fields of one kind. */
-export function statusSchema(kindFields: Properties): Schema {
+export function buildStatusSchema(kindFields: Properties): Schema {
   return {
     type: 'object',
     description: 'Observed state of the resource. Read-only: only the operator updates it.',
@@ -153,11 +168,11 @@ export function statusSchema(kindFields: Properties): Schema {
         'int64',
       ),
       state: text(
-        NAME,
+        MAX_NAME_LENGTH,
         'Current state of the state machine that reconciles this resource, such as Pending, Ready or Degraded.',
       ),
       waitingFor: text(
-        MESSAGE,
+        MAX_MESSAGE_LENGTH,
         'Message that describes the first problem or pending operation that prevents the resource from being Ready.',
       ),
       cause: {

@@ -1,120 +1,134 @@
 import { createActor, getStateNodes, type AnyActorScope, type ExecutableActionObject, type StateValue } from 'xstate';
-import type { Kind } from '../kind.ts';
-import type { Facts } from './facts.ts';
-import { machineFor, type Crossed, type Effect, type Machine } from './machine.ts';
-import { evaluate, type Answer, type Term } from './terms.ts';
+import type { KindDefinition } from '../kind.ts';
+import type { MachineInput } from './facts.ts';
+import { buildKindMachine, type TakenTransition, type MachineEffect, type KindMachine } from './machine.ts';
+import { evaluateGuardClause, type GuardResult, type GuardClause } from './terms.ts';
 
 /** Where a resource stands: a state's path, `DBSynced` or `Deleting.Stopped`, and the plan it belongs to. */
-export interface Position {
+export interface PersistedState {
   readonly version: number;
   readonly state: string;
 }
 
-export interface Decision {
+export interface MachineDecision {
   readonly state: string;
   /** The arrows followed, in order; empty when nothing moved. */
-  readonly crossed: readonly Crossed[];
+  readonly transitions: readonly TakenTransition[];
   /** What the state ensures, in order. */
-  readonly effects: readonly Effect[];
+  readonly effects: readonly MachineEffect[];
   /** Every arrow that leads out of the state, with all of its terms answered. */
-  readonly why: readonly Outlook[];
+  readonly candidates: readonly CandidateTransition[];
 }
 
 /** One way out of a state and what it waits for. */
-export interface Outlook {
+export interface CandidateTransition {
   readonly to: string;
-  readonly answers: readonly Answer[];
+  readonly guardResults: readonly GuardResult[];
 }
 
 /**
  * Pure: the same position and facts always give the same decision. The stored position is a hint only: unknown or old
  * ones are translated by `migrate` or begin at Pending, and come to the same rest.
  */
-export function decide(kind: Kind, stored: Position | undefined, facts: Facts): Decision {
-  const machine = compiled(kind);
-  return decideFrom(machine, resume(kind, machine, stored), facts);
+export function nextState(
+  kind: KindDefinition,
+  persisted: PersistedState | undefined,
+  input: MachineInput,
+): MachineDecision {
+  const machine = getCompiledMachine(kind);
+  return nextStateFrom(machine, resolveInitialState(kind, machine, persisted), input);
 }
 
 /** The same, on a given machine and from a state that it has. */
-export function decideFrom(machine: Machine, state: string, facts: Facts): Decision {
-  const start = machine.resolveState({ value: valueOf(state), context: { facts } });
-  const [snapshot, actions] = transition(machine, start, { type: 'OBSERVED', facts });
+export function nextStateFrom(machine: KindMachine, state: string, input: MachineInput): MachineDecision {
+  const start = machine.resolveState({ value: toStateValue(state), context: { facts: input } });
+  const [snapshot, actions] = computeTransition(machine, start, { type: 'OBSERVED', facts: input });
   if (snapshot.status === 'error') {
     throw new Error(`The ${machine.id} state machine failed in state ${state}`, { cause: snapshot.error });
   }
   const nodes = getStateNodes(machine.root, snapshot.value);
   return {
-    state: pathOf(snapshot.value),
-    crossed: actions.flatMap((action) => (action.type === 'crossed' ? [action.params as unknown as Crossed] : [])),
-    effects: nodes.flatMap((node) => node.invoke.map((invoke) => (invoke as unknown as { input: Effect }).input)),
-    why: nodes.flatMap((node) => (node.always ?? []).map((way) => outlook(way as unknown as Way, facts))),
+    state: toStatePath(snapshot.value),
+    transitions: actions.flatMap((action) =>
+      action.type === 'crossed' ? [action.params as unknown as TakenTransition] : [],
+    ),
+    effects: nodes.flatMap((node) =>
+      node.invoke.map((invoke) => (invoke as unknown as { input: MachineEffect }).input),
+    ),
+    candidates: nodes.flatMap((node) =>
+      (node.always ?? []).map((definition) => evaluateCandidate(definition as unknown as TransitionDefinition, input)),
+    ),
   };
 }
 
-const scopes = new WeakMap<Machine, AnyActorScope>();
+const actorScopes = new WeakMap<KindMachine, AnyActorScope>();
 
 /**
  * What XState's own `transition` gives: the next snapshot, and the actions on the way. That one makes an actor for every
  * call, and with it works out the machine's first snapshot, which is most of its time; here one that is never started
  * serves all.
  */
-function transition(
-  machine: Machine,
-  start: ReturnType<Machine['resolveState']>,
-  event: { type: 'OBSERVED'; facts: Facts },
-): [ReturnType<Machine['resolveState']>, ExecutableActionObject[]] {
-  let scope = scopes.get(machine);
-  if (scope === undefined) scopes.set(machine, (scope = inertScope(machine)));
+function computeTransition(
+  machine: KindMachine,
+  start: ReturnType<KindMachine['resolveState']>,
+  event: { type: 'OBSERVED'; facts: MachineInput },
+): [ReturnType<KindMachine['resolveState']>, ExecutableActionObject[]] {
+  let scope = actorScopes.get(machine);
+  if (scope === undefined) actorScopes.set(machine, (scope = inertScope(machine)));
   const actions: ExecutableActionObject[] = [];
   const actionExecutor = (action: ExecutableActionObject): void => void actions.push(action);
   return [machine.transition(start, event, { ...scope, actionExecutor }), actions];
 }
 
-function inertScope(machine: Machine): AnyActorScope {
+function inertScope(machine: KindMachine): AnyActorScope {
   const self = createActor(machine);
-  const nothing = (): void => {};
+  const noop = (): void => {};
   return {
     self,
     system: self.system,
     id: '',
     sessionId: '',
-    logger: nothing,
-    defer: nothing,
-    emit: nothing,
-    stopChild: nothing,
-    actionExecutor: nothing,
+    logger: noop,
+    defer: noop,
+    emit: noop,
+    stopChild: noop,
+    actionExecutor: noop,
   };
 }
 
-interface Way {
-  readonly actions: readonly { readonly params: Crossed }[];
+interface TransitionDefinition {
+  readonly actions: readonly { readonly params: TakenTransition }[];
 }
 
-function outlook(way: Way, facts: Facts): Outlook {
-  const crossed = way.actions[0]?.params;
-  const terms: readonly Term[] = crossed?.terms ?? [];
-  return { to: crossed?.to ?? '', answers: terms.map((term) => evaluate(term, facts)) };
+function evaluateCandidate(definition: TransitionDefinition, input: MachineInput): CandidateTransition {
+  const transition = definition.actions[0]?.params;
+  const clauses: readonly GuardClause[] = transition?.clauses ?? [];
+  return { to: transition?.to ?? '', guardResults: clauses.map((clause) => evaluateGuardClause(clause, input)) };
 }
 
-const machines = new WeakMap<Kind, Machine>();
+const machines = new WeakMap<KindDefinition, KindMachine>();
 
 /** The machine of a kind, made once. */
-export function compiled(kind: Kind): Machine {
+export function getCompiledMachine(kind: KindDefinition): KindMachine {
   let machine = machines.get(kind);
   if (machine === undefined) {
-    machine = machineFor(kind);
+    machine = buildKindMachine(kind);
     machines.set(kind, machine);
   }
   return machine;
 }
 
-function resume(kind: Kind, machine: Machine, stored: Position | undefined): string {
-  if (stored === undefined) return 'Pending';
-  const state = stored.version === kind.plan.version ? stored.state : kind.plan.migrate?.[stored.state];
+function resolveInitialState(
+  kind: KindDefinition,
+  machine: KindMachine,
+  persisted: PersistedState | undefined,
+): string {
+  if (persisted === undefined) return 'Pending';
+  const state = persisted.version === kind.plan.version ? persisted.state : kind.plan.migrate?.[persisted.state];
   return state !== undefined && hasState(machine, state) ? state : 'Pending';
 }
 
-function hasState(machine: Machine, path: string): boolean {
+function hasState(machine: KindMachine, path: string): boolean {
   let node = machine.root;
   for (const name of path.split('.')) {
     const child = Object.hasOwn(node.states, name) ? node.states[name] : undefined;
@@ -124,7 +138,7 @@ function hasState(machine: Machine, path: string): boolean {
   return true;
 }
 
-function valueOf(path: string): StateValue {
+function toStateValue(path: string): StateValue {
   return (
     path
       .split('.')
@@ -135,8 +149,8 @@ function valueOf(path: string): StateValue {
   );
 }
 
-function pathOf(value: StateValue): string {
+function toStatePath(value: StateValue): string {
   if (typeof value === 'string') return value;
   const [name, inner] = Object.entries(value)[0] ?? ['Pending', undefined];
-  return inner === undefined ? name : `${name}.${pathOf(inner)}`;
+  return inner === undefined ? name : `${name}.${toStatePath(inner)}`;
 }

@@ -1,89 +1,170 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../test/support/messages.ts';
-import type { Due, Finding, Observation } from '../child.ts';
-import { fold, type StepFact } from './facts.ts';
+import type { Action, Observation, Health } from '../child.ts';
+import { aggregateStep, type StepStatus } from './facts.ts';
 
-const due = { verb: 'delete', why: 'for the test' } as unknown as Due;
-const need: StepFact = {
-  is: 'blocked',
+const action = { verb: 'delete', why: 'for the test' } as unknown as Action;
+const unreadyDependency: StepStatus = {
+  health: 'blocked',
   healthy: false,
   reason: 'DependencyNotReady',
   message: 'MariaDB/x is not Ready',
 };
 
-function finding(is: Observation, settled = is === 'ready', more: Partial<Finding> = {}): Finding {
-  return { is, settled, reason: `Is${is}`, message: `it is ${is}`, by: { kind: 'Job', name: is }, ...more };
+function observation(
+  health: Health,
+  completed = health === 'ready',
+  overrides: Partial<Observation> = {},
+): Observation {
+  return {
+    health,
+    completed,
+    reason: `Is${health}`,
+    message: `it is ${health}`,
+    involvedObject: { kind: 'Job', name: health },
+    ...overrides,
+  };
 }
 
-const observations = ['ready', 'progressing', 'failed', 'absent', 'lost', 'blocked'] as const;
-const findings = fc
-  .record({ is: fc.constantFrom(...observations), settled: fc.boolean(), due: fc.boolean() })
-  .map((each) => finding(each.is, each.settled, each.due ? { due } : {}));
-const many = fc.array(findings, { maxLength: 6 });
-const needs = fc.constantFrom(undefined, need);
+const healthValues = ['ready', 'progressing', 'failed', 'absent', 'lost', 'blocked'] as const;
+const anyObservation = fc
+  .record({ health: fc.constantFrom(...healthValues), completed: fc.boolean(), hasAction: fc.boolean() })
+  .map((each) => observation(each.health, each.completed, each.hasAction ? { action } : {}));
+const observationLists = fc.array(anyObservation, { maxLength: 6 });
+const dependencyStatuses = fc.constantFrom(undefined, unreadyDependency);
 
 describe('fold', () => {
   it.each([
-    { found: [], needed: undefined, is: 'done', healthy: true, reason: 'Done' },
-    { found: [finding('ready')], needed: undefined, is: 'done', healthy: true, reason: 'Done' },
-    { found: [finding('absent')], needed: undefined, is: 'todo', healthy: false, reason: 'Isabsent' },
-    { found: [finding('progressing')], needed: undefined, is: 'working', healthy: false, reason: 'Isprogressing' },
+    { observations: [], dependency: undefined, progress: 'done', healthy: true, reason: 'Done' },
+    { observations: [observation('ready')], dependency: undefined, progress: 'done', healthy: true, reason: 'Done' },
     {
-      found: [finding('absent'), finding('progressing')],
-      needed: undefined,
-      is: 'working',
+      observations: [observation('absent')],
+      dependency: undefined,
+      progress: 'todo',
+      healthy: false,
+      reason: 'Isabsent',
+    },
+    {
+      observations: [observation('progressing')],
+      dependency: undefined,
+      progress: 'working',
       healthy: false,
       reason: 'Isprogressing',
     },
     {
-      found: [finding('progressing'), finding('blocked')],
-      needed: undefined,
-      is: 'blocked',
+      observations: [observation('absent'), observation('progressing')],
+      dependency: undefined,
+      progress: 'working',
+      healthy: false,
+      reason: 'Isprogressing',
+    },
+    {
+      observations: [observation('progressing'), observation('blocked')],
+      dependency: undefined,
+      progress: 'blocked',
       healthy: false,
       reason: 'Isblocked',
     },
-    { found: [finding('blocked'), finding('lost')], needed: undefined, is: 'lost', healthy: false, reason: 'Islost' },
     {
-      found: [finding('lost'), finding('failed')],
-      needed: undefined,
-      is: 'failed',
+      observations: [observation('blocked'), observation('lost')],
+      dependency: undefined,
+      progress: 'lost',
+      healthy: false,
+      reason: 'Islost',
+    },
+    {
+      observations: [observation('lost'), observation('failed')],
+      dependency: undefined,
+      progress: 'failed',
       healthy: false,
       reason: 'Isfailed',
     },
-    { found: [finding('absent')], needed: need, is: 'blocked', healthy: false, reason: 'DependencyNotReady' },
-    { found: [finding('progressing')], needed: need, is: 'blocked', healthy: false, reason: 'DependencyNotReady' },
-    { found: [finding('failed')], needed: need, is: 'failed', healthy: false, reason: 'Isfailed' },
-    { found: [finding('lost')], needed: need, is: 'lost', healthy: false, reason: 'Islost' },
-    { found: [finding('ready')], needed: need, is: 'done', healthy: false, reason: 'DependencyNotReady' },
-    { found: [finding('progressing', true)], needed: undefined, is: 'done', healthy: false, reason: 'Isprogressing' },
-    { found: [finding('progressing', true)], needed: need, is: 'done', healthy: false, reason: 'Isprogressing' },
-    { found: [finding('ready', true, { due })], needed: undefined, is: 'done', healthy: false, reason: 'Drifted' },
     {
-      found: [finding('ready', true, { due })],
-      needed: need,
-      is: 'done',
+      observations: [observation('absent')],
+      dependency: unreadyDependency,
+      progress: 'blocked',
       healthy: false,
       reason: 'DependencyNotReady',
     },
-  ])('of $found.length with need $needed.reason is $is, healthy: $healthy, because $reason', (row) => {
-    const { is, healthy, reason } = fold(row.found, row.needed);
-    expect({ is, healthy, reason }).toEqual({ is: row.is, healthy: row.healthy, reason: row.reason });
+    {
+      observations: [observation('progressing')],
+      dependency: unreadyDependency,
+      progress: 'blocked',
+      healthy: false,
+      reason: 'DependencyNotReady',
+    },
+    {
+      observations: [observation('failed')],
+      dependency: unreadyDependency,
+      progress: 'failed',
+      healthy: false,
+      reason: 'Isfailed',
+    },
+    {
+      observations: [observation('lost')],
+      dependency: unreadyDependency,
+      progress: 'lost',
+      healthy: false,
+      reason: 'Islost',
+    },
+    {
+      observations: [observation('ready')],
+      dependency: unreadyDependency,
+      progress: 'done',
+      healthy: false,
+      reason: 'DependencyNotReady',
+    },
+    {
+      observations: [observation('progressing', true)],
+      dependency: undefined,
+      progress: 'done',
+      healthy: false,
+      reason: 'Isprogressing',
+    },
+    {
+      observations: [observation('progressing', true)],
+      dependency: unreadyDependency,
+      progress: 'done',
+      healthy: false,
+      reason: 'Isprogressing',
+    },
+    {
+      observations: [observation('ready', true, { action })],
+      dependency: undefined,
+      progress: 'done',
+      healthy: false,
+      reason: 'Drifted',
+    },
+    {
+      observations: [observation('ready', true, { action })],
+      dependency: unreadyDependency,
+      progress: 'done',
+      healthy: false,
+      reason: 'DependencyNotReady',
+    },
+  ])('of $observations.length with need $dependency.reason is $health, healthy: $healthy, because $reason', (row) => {
+    const { health, healthy, reason } = aggregateStep(row.observations, row.dependency);
+    expect({ is: health, healthy, reason }).toEqual({ is: row.progress, healthy: row.healthy, reason: row.reason });
   });
 
   it('is done exactly when every child is settled', () => {
     fc.assert(
-      fc.property(many, needs, (found, needed) => {
-        expect(fold(found, needed).is === 'done').toBe(found.every((each) => each.settled));
+      fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
+        expect(aggregateStep(observations, dependency).health === 'done').toBe(
+          observations.every((each) => each.completed),
+        );
       }),
     );
   });
 
   it('is healthy exactly when every child is settled, ready and as wanted, and nothing is needed', () => {
     fc.assert(
-      fc.property(many, needs, (found, needed) => {
-        const well = found.every((each) => each.settled && each.is === 'ready' && each.due === undefined);
-        expect(fold(found, needed).healthy).toBe(well && needed === undefined);
+      fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
+        const isHealthy = observations.every(
+          (each) => each.completed && each.health === 'ready' && each.action === undefined,
+        );
+        expect(aggregateStep(observations, dependency).healthy).toBe(isHealthy && dependency === undefined);
       }),
     );
   });
@@ -91,11 +172,13 @@ describe('fold', () => {
   it('says the same of the children in any order', () => {
     fc.assert(
       fc.property(
-        many.chain((found) => fc.tuple(fc.constant(found), fc.shuffledSubarray(found, { minLength: found.length }))),
-        needs,
-        ([found, shuffled], needed) => {
-          const [a, b] = [fold(found, needed), fold(shuffled, needed)];
-          expect([a.is, a.healthy, a.reason]).toEqual([b.is, b.healthy, b.reason]);
+        observationLists.chain((observations) =>
+          fc.tuple(fc.constant(observations), fc.shuffledSubarray(observations, { minLength: observations.length })),
+        ),
+        dependencyStatuses,
+        ([observations, shuffled], dependency) => {
+          const [a, b] = [aggregateStep(observations, dependency), aggregateStep(shuffled, dependency)];
+          expect([a.health, a.healthy, a.reason]).toEqual([b.health, b.healthy, b.reason]);
         },
       ),
     );
@@ -103,40 +186,53 @@ describe('fold', () => {
 
   it('says what one of its open children, or the need, says', () => {
     fc.assert(
-      fc.property(many, needs, (found, needed) => {
-        const fact = fold(found, needed);
-        if (fact.is === 'done') return;
-        const said = [...found.filter((each) => !each.settled), ...(needed === undefined ? [] : [needed])];
-        expect(said.map((each) => each.message)).toContain(fact.message);
+      fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
+        const status = aggregateStep(observations, dependency);
+        if (status.health === 'done') return;
+        const candidates = [
+          ...observations.filter((each) => !each.completed),
+          ...(dependency === undefined ? [] : [dependency]),
+        ];
+        expect(candidates.map((each) => each.message)).toContain(status.message);
       }),
     );
   });
 
   it('does not let a settled child decide an open step', () => {
-    const fact = fold([finding('failed', true), finding('absent')], undefined);
-    expect(fact).toMatchObject({ is: 'todo', by: { name: 'absent' } });
+    const status = aggregateStep([observation('failed', true), observation('absent')], undefined);
+    expect(status).toMatchObject({ health: 'todo', involvedObject: { name: 'absent' } });
   });
 
   it('passes on that a person is needed, and only of the child that decides', () => {
-    expect(fold([finding('failed', false, { stalled: true }), finding('absent')], undefined).stalled).toBe(true);
-    expect(fold([finding('failed'), finding('blocked', false, { stalled: true })], undefined).stalled).toBeUndefined();
+    expect(
+      aggregateStep([observation('failed', false, { stalled: true }), observation('absent')], undefined).stalled,
+    ).toBe(true);
+    expect(
+      aggregateStep([observation('failed'), observation('blocked', false, { stalled: true })], undefined).stalled,
+    ).toBeUndefined();
   });
 
   it('tells of those that are alike the one that needs a person, or with which something went wrong', () => {
-    const plain = finding('progressing');
-    const troubled = finding('progressing', false, { troubled: true, message: 'no such image' });
-    const stalled = finding('progressing', false, { stalled: true, message: 'a person has to look' });
-    expect(fold([plain, troubled], undefined)).toMatchObject({ is: 'working', message: 'no such image' });
-    expect(fold([plain, troubled, stalled], undefined)).toMatchObject({ message: 'a person has to look' });
+    const plain = observation('progressing');
+    const withWarning = observation('progressing', false, { warning: true, message: 'no such image' });
+    const stalled = observation('progressing', false, { stalled: true, message: 'a person has to look' });
+    expect(aggregateStep([plain, withWarning], undefined)).toMatchObject({
+      health: 'working',
+      message: 'no such image',
+    });
+    expect(aggregateStep([plain, withWarning, stalled], undefined)).toMatchObject({ message: 'a person has to look' });
   });
 
   it('does not tell of children that are not needed', () => {
-    const fact = fold([finding('ready'), finding('ready', true, { reason: 'NotNeeded', message: 'no' })], undefined);
-    expect(fact.message).toBe('it is ready');
+    const status = aggregateStep(
+      [observation('ready'), observation('ready', true, { reason: 'NotNeeded', message: 'no' })],
+      undefined,
+    );
+    expect(status.message).toBe('it is ready');
   });
 
   it('says of what is there and not as wanted also why', () => {
-    expect(fold([finding('ready', true, { due })], undefined).message).toEqual(
+    expect(aggregateStep([observation('ready', true, { action })], undefined).message).toEqual(
       mentioning('it is ready', 'for the test'),
     );
   });

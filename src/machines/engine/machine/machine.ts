@@ -1,27 +1,32 @@
 import { assign, fromPromise, setup } from 'xstate';
-import type { Child, Verb } from '../child.ts';
-import type { Kind, Step } from '../kind.ts';
-import { deletionSteps, fact, type Facts } from './facts.ts';
-import { describeTerm, evaluate, type Term } from './terms.ts';
+import type { ManagedResource, EffectVerb } from '../child.ts';
+import type { KindDefinition, ReconcileStep } from '../kind.ts';
+import { deletionSteps, createStepStatus, type MachineInput } from './facts.ts';
+import { formatGuardClause, evaluateGuardClause, type GuardClause } from './terms.ts';
 
 /** What a state ensures as long as it is active: a verb on one child, or on the resource itself. */
-export interface Effect {
-  readonly verb: Verb;
+export interface MachineEffect {
+  readonly verb: EffectVerb;
   /** Absent for what concerns the resource itself. */
   readonly child?: string;
 }
 
 /** An arrow that was followed. */
-export interface Crossed {
+export interface TakenTransition {
   readonly from: string;
   readonly to: string;
-  readonly terms: readonly Term[];
+  readonly clauses: readonly GuardClause[];
 }
 
-const nothingKnown: Facts = {
+const initialInput: MachineInput = {
   lifecycle: 'live',
   steps: {},
-  deletion: { Unreferenced: fact('todo'), Stopped: fact('todo'), CleanedUp: fact('todo'), Removed: fact('todo') },
+  deletion: {
+    Unreferenced: createStepStatus('todo'),
+    Stopped: createStepStatus('todo'),
+    CleanedUp: createStepStatus('todo'),
+    Removed: createStepStatus('todo'),
+  },
 };
 
 /**
@@ -31,35 +36,43 @@ const nothingKnown: Facts = {
  *
  *   Pending → SecretsReady → … → Ready ⇄ Degraded      Paused ⇄ Pending      any → Deleting.Requested → … → Deleting.Removed
  */
-export function machineFor(kind: Kind) {
+export function buildKindMachine(kind: KindDefinition) {
   const steps = kind.stepNames;
-  const live = ['Pending', ...steps];
+  const liveStates = ['Pending', ...steps];
   const states: Record<string, object> = {};
-  live.forEach((name, index) => {
+  liveStates.forEach((name, index) => {
     const next = steps[index];
     states[name] = {
-      description: index === 0 ? 'Initial state. The first step is not complete yet.' : aboutStep(kind, name),
+      description: index === 0 ? 'Initial state. The first step is not complete yet.' : stepDescription(kind, name),
       tags: ['live'],
-      invoke: invokes([{ verb: 'hold' }, ...effectsOf(kind, index + 1)]),
+      invoke: toInvokeConfigs([{ verb: 'hold' }, ...effectsForSteps(kind, index + 1)]),
       always: [
-        ...leaving(name),
-        ...steps.slice(0, index).map((lost, at) => arrow(name, live[at] ?? 'Pending', [{ name: 'lost', step: lost }])),
-        next === undefined ? arrow(name, 'Ready', []) : arrow(name, next, [{ name: 'done', step: next }]),
+        ...lifecycleTransitions(name),
+        ...steps
+          .slice(0, index)
+          .map((step, stepIndex) =>
+            guardedTransition(name, liveStates[stepIndex] ?? 'Pending', [{ name: 'lost', step }]),
+          ),
+        next === undefined
+          ? guardedTransition(name, 'Ready', [])
+          : guardedTransition(name, next, [{ name: 'done', step: next }]),
       ],
     };
   });
-  const done = (name: string, to: string, term: Term, description: string): object => ({
+  const finalState = (name: string, to: string, clause: GuardClause, description: string): object => ({
     description,
     tags: ['live'],
-    invoke: invokes([{ verb: 'hold' }, ...effectsOf(kind, steps.length)]),
+    invoke: toInvokeConfigs([{ verb: 'hold' }, ...effectsForSteps(kind, steps.length)]),
     always: [
-      ...leaving(name),
-      ...steps.map((lost, at) => arrow(name, live[at] ?? 'Pending', [{ name: 'lost', step: lost }])),
-      arrow(name, to, [term]),
+      ...lifecycleTransitions(name),
+      ...steps.map((step, stepIndex) =>
+        guardedTransition(name, liveStates[stepIndex] ?? 'Pending', [{ name: 'lost', step }]),
+      ),
+      guardedTransition(name, to, [clause]),
     ],
   });
-  states['Ready'] = done('Ready', 'Degraded', { name: 'ill' }, 'All steps are complete and healthy.');
-  states['Degraded'] = done(
+  states['Ready'] = finalState('Ready', 'Degraded', { name: 'ill' }, 'All steps are complete and healthy.');
+  states['Degraded'] = finalState(
     'Degraded',
     'Ready',
     { name: 'well' },
@@ -68,35 +81,35 @@ export function machineFor(kind: Kind) {
   states['Paused'] = {
     description: 'Reconciliation is paused. The operator still reports status, but changes no objects.',
     always: [
-      arrow('Paused', 'Deleting', [{ name: 'lifecycle', is: 'deleting' }]),
-      arrow('Paused', 'Pending', [{ name: 'lifecycle', is: 'live' }]),
+      guardedTransition('Paused', 'Deleting', [{ name: 'lifecycle', is: 'deleting' }]),
+      guardedTransition('Paused', 'Pending', [{ name: 'lifecycle', is: 'live' }]),
     ],
   };
-  states['Deleting'] = deleting();
+  states['Deleting'] = deletingState();
 
   return setup({
     types: {
-      context: {} as { facts: Facts },
-      events: {} as { type: 'OBSERVED'; facts: Facts },
+      context: {} as { facts: MachineInput },
+      events: {} as { type: 'OBSERVED'; facts: MachineInput },
     },
     guards: {
-      hold: ({ context }, params: { terms: readonly Term[] }) =>
-        params.terms.map((term) => evaluate(term, context.facts)).every((answer) => answer.holds),
+      hold: ({ context }, params: { terms: readonly GuardClause[] }) =>
+        params.terms.map((clause) => evaluateGuardClause(clause, context.facts)).every((result) => result.holds),
     },
     actions: {
       observe: assign(({ event }) => ({ facts: event.facts })),
-      crossed: (_, _params: Crossed) => {},
+      crossed: (_, _params: TakenTransition) => {},
     },
     actors: Object.fromEntries(
       ['generate', 'require', 'apply', 'run', 'claim', 'hold', 'remember', 'remove', 'release'].map((verb) => [
         verb,
-        fromPromise<void, Effect>(() => Promise.resolve()),
+        fromPromise<void, MachineEffect>(() => Promise.resolve()),
       ]),
     ),
   }).createMachine({
     id: kind.declaration.kind,
     version: String(kind.plan.version),
-    context: { facts: nothingKnown },
+    context: { facts: initialInput },
     initial: 'Pending',
     on: { OBSERVED: { actions: 'observe' } },
     states,
@@ -105,18 +118,18 @@ export function machineFor(kind: Kind) {
   } as never);
 }
 
-export type Machine = ReturnType<typeof machineFor>;
+export type KindMachine = ReturnType<typeof buildKindMachine>;
 
-function leaving(from: string): object[] {
+function lifecycleTransitions(from: string): object[] {
   return [
-    arrow(from, 'Deleting', [{ name: 'lifecycle', is: 'deleting' }]),
-    arrow(from, 'Paused', [{ name: 'lifecycle', is: 'paused' }]),
+    guardedTransition(from, 'Deleting', [{ name: 'lifecycle', is: 'deleting' }]),
+    guardedTransition(from, 'Paused', [{ name: 'lifecycle', is: 'paused' }]),
   ];
 }
 
-function deleting(): object {
+function deletingState(): object {
   const names = ['Requested', ...deletionSteps];
-  const about: Record<string, string> = {
+  const descriptions: Record<string, string> = {
     Requested:
       'Deletion was requested. The operator waits until no other custom resource refers to the one being deleted.',
     Unreferenced: 'No other custom resource refers to the one being deleted. The operator is stopping its workloads.',
@@ -127,25 +140,27 @@ function deleting(): object {
   return {
     description: 'The custom resource is being deleted. Each nested state is one step of the deletion.',
     initial: 'Requested',
-    always: [arrow('Deleting', 'Pending', [{ name: 'not', is: 'deleting' }])],
+    always: [guardedTransition('Deleting', 'Pending', [{ name: 'not', is: 'deleting' }])],
     states: Object.fromEntries(
       names.map((name, index) => {
         const next = deletionSteps[index];
         return [
           name,
           {
-            description: about[name],
-            invoke: invokes([
+            description: descriptions[name],
+            invoke: toInvokeConfigs([
               ...(next === 'Stopped' ? [{ verb: 'remember' } as const] : []),
               next === undefined ? { verb: 'release' } : { verb: 'remove', child: next },
             ]),
             always: [
               ...deletionSteps
                 .slice(0, index)
-                .map((lost, at) => arrow(`Deleting.${name}`, `Deleting.${names[at]}`, [{ name: 'lost', step: lost }])),
+                .map((step, stepIndex) =>
+                  guardedTransition(`Deleting.${name}`, `Deleting.${names[stepIndex]}`, [{ name: 'lost', step }]),
+                ),
               ...(next === undefined
                 ? []
-                : [arrow(`Deleting.${name}`, `Deleting.${next}`, [{ name: 'done', step: next }])]),
+                : [guardedTransition(`Deleting.${name}`, `Deleting.${next}`, [{ name: 'done', step: next }])]),
             ],
           },
         ];
@@ -158,18 +173,20 @@ function deleting(): object {
  * The effects where the first `count` steps but the last of them are done: of those, as whatever a state reached stays
  * ensured in every later one; and of those that wait for no turn, or not for all that are before them.
  */
-function effectsOf(kind: Kind, count: number): Effect[] {
-  const done = kind.stepNames.slice(0, Math.max(0, count - 1));
-  const isBegun = (when: Step<unknown>['when'] = 'in turn'): boolean =>
-    typeof when === 'object' ? done.includes(when.after) : when !== 'in turn';
-  const steps = Object.values(kind.plan.steps).filter(({ when }, index) => index < count || isBegun(when));
+function effectsForSteps(kind: KindDefinition, count: number): MachineEffect[] {
+  const completedSteps = kind.stepNames.slice(0, Math.max(0, count - 1));
+  const canStartEarly = (order: ReconcileStep<unknown>['order'] = 'in turn'): boolean =>
+    typeof order === 'object' ? completedSteps.includes(order.after) : order !== 'in turn';
+  const steps = Object.values(kind.plan.steps).filter(({ order }, index) => index < count || canStartEarly(order));
   return [
-    ...steps.flatMap((step) => step.apply.map((child: Child<unknown>) => ({ verb: child.verb, child: child.id }))),
+    ...steps.flatMap((step) =>
+      step.resources.map((child: ManagedResource<unknown>) => ({ verb: child.verb, child: child.id })),
+    ),
     { verb: 'remember' },
   ];
 }
 
-function invokes(effects: readonly Effect[]): object[] {
+function toInvokeConfigs(effects: readonly MachineEffect[]): object[] {
   return effects.map((effect) => ({
     id: effect.child === undefined ? effect.verb : `${effect.verb}:${effect.child}`,
     src: effect.verb,
@@ -177,16 +194,16 @@ function invokes(effects: readonly Effect[]): object[] {
   }));
 }
 
-function arrow(from: string, to: string, terms: readonly Term[]): object {
+function guardedTransition(from: string, to: string, clauses: readonly GuardClause[]): object {
   const inDeleting = from.startsWith('Deleting.');
   return {
     target: inDeleting ? to.replace('Deleting.', '') : to,
-    ...(terms.length === 0 ? {} : { guard: { type: 'hold', params: { terms } } }),
-    actions: { type: 'crossed', params: { from, to, terms } satisfies Crossed },
-    description: terms.map(describeTerm).join(' and '),
+    ...(clauses.length === 0 ? {} : { guard: { type: 'hold', params: { terms: clauses } } }),
+    actions: { type: 'crossed', params: { from, to, clauses } satisfies TakenTransition },
+    description: clauses.map(formatGuardClause).join(' and '),
   };
 }
 
-function aboutStep(kind: Kind, name: string): string {
-  return kind.plan.steps[name]?.about ?? '';
+function stepDescription(kind: KindDefinition, name: string): string {
+  return kind.plan.steps[name]?.description ?? '';
 }

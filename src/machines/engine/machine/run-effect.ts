@@ -1,16 +1,18 @@
 import { createActor, fromPromise, toPromise } from 'xstate';
-import type { Effect } from './machine.ts';
+import type { MachineEffect } from './machine.ts';
 
 /** What an effect does: one request, safe to repeat; stops early when the signal says so. */
-export type EffectBody<T> = (input: Effect, context: { readonly signal: AbortSignal }) => Promise<T>;
+export type EffectHandler<T> = (input: MachineEffect, context: { readonly signal: AbortSignal }) => Promise<T>;
 
 /**
  * Runs one effect as a one-shot XState actor and resolves when it is done. Its result moves nothing: the machine only
  * learns what is observed afterwards. Rejects with what the body threw.
  */
-export async function runEffect<T>(effect: Effect, body: EffectBody<T>, signal: AbortSignal): Promise<T> {
+export async function runEffect<T>(effect: MachineEffect, handler: EffectHandler<T>, signal: AbortSignal): Promise<T> {
   const actor = createActor(
-    fromPromise<T, Effect>(({ input, signal: stopped }) => body(input, { signal: AbortSignal.any([signal, stopped]) })),
+    fromPromise<T, MachineEffect>(({ input, signal: stopped }) =>
+      handler(input, { signal: AbortSignal.any([signal, stopped]) }),
+    ),
     { input: effect },
   );
   // Without an observer XState throws an actor's error from a timer, which would end the process.

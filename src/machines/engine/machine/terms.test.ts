@@ -1,69 +1,83 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../test/support/messages.ts';
-import { deletionSteps, fact, lifecycles, progresses, type Facts } from './facts.ts';
-import { describeTerm, evaluate } from './terms.ts';
+import { deletionSteps, createStepStatus, lifecyclePhases, stepProgressValues, type MachineInput } from './facts.ts';
+import { formatGuardClause, evaluateGuardClause } from './terms.ts';
 
-const facts = (lifecycle: Facts['lifecycle'], is: Facts['steps'][string]['is'] = 'todo'): Facts => ({
+const machineInput = (
+  lifecycle: MachineInput['lifecycle'],
+  progress: MachineInput['steps'][string]['health'] = 'todo',
+): MachineInput => ({
   lifecycle,
-  steps: { DBSynced: { ...fact(is, 'Job/x is running'), by: { kind: 'Job', name: 'x' } } },
+  steps: {
+    DBSynced: { ...createStepStatus(progress, 'Job/x is running'), involvedObject: { kind: 'Job', name: 'x' } },
+  },
   deletion: {
-    Unreferenced: fact('todo'),
-    Stopped: fact(is, 'all is stopped'),
-    CleanedUp: fact('todo'),
-    Removed: fact('todo'),
+    Unreferenced: createStepStatus('todo'),
+    Stopped: createStepStatus(progress, 'all is stopped'),
+    CleanedUp: createStepStatus('todo'),
+    Removed: createStepStatus('todo'),
   },
 });
 
 describe('evaluate', () => {
-  it.each(lifecycles.flatMap((is) => lifecycles.map((now) => ({ is, now }))))(
-    'asks whether $now is $is',
-    ({ is, now }) => {
-      expect(evaluate({ name: 'lifecycle', is }, facts(now)).holds).toBe(is === now);
-      expect(evaluate({ name: 'not', is }, facts(now)).holds).toBe(is !== now);
+  it.each(lifecyclePhases.flatMap((is) => lifecyclePhases.map((current) => ({ is, current }))))(
+    'asks whether $current is $is',
+    ({ is, current }) => {
+      expect(evaluateGuardClause({ name: 'lifecycle', is }, machineInput(current)).holds).toBe(is === current);
+      expect(evaluateGuardClause({ name: 'not', is }, machineInput(current)).holds).toBe(is !== current);
     },
   );
 
-  it.each(progresses)('takes a step that is %s for done or for lost, never both', (is) => {
+  it.each(stepProgressValues)('takes a step that is %s for done or for lost, never both', (progress) => {
     for (const step of ['DBSynced', 'Stopped']) {
-      expect(evaluate({ name: 'done', step }, facts('live', is)).holds).toBe(is === 'done');
-      expect(evaluate({ name: 'lost', step }, facts('live', is)).holds).toBe(is !== 'done');
+      expect(evaluateGuardClause({ name: 'done', step }, machineInput('live', progress)).holds).toBe(
+        progress === 'done',
+      );
+      expect(evaluateGuardClause({ name: 'lost', step }, machineInput('live', progress)).holds).toBe(
+        progress !== 'done',
+      );
     }
   });
 
   it('tells what it read, of which object, and what it wanted', () => {
-    expect(evaluate({ name: 'done', step: 'DBSynced' }, facts('live', 'working'))).toEqual({
+    expect(evaluateGuardClause({ name: 'done', step: 'DBSynced' }, machineInput('live', 'working'))).toEqual({
       term: 'done(DBSynced)',
       holds: false,
       read: { path: 'DBSynced.is', value: 'working', wanted: 'done', object: 'Job/x' },
       because: 'Job/x is running',
     });
-    expect(evaluate({ name: 'not', is: 'deleting' }, facts('paused'))).toEqual({
+    expect(evaluateGuardClause({ name: 'not', is: 'deleting' }, machineInput('paused'))).toEqual({
       term: 'not deleting',
       holds: true,
       read: { path: 'lifecycle', value: 'paused', wanted: 'not deleting' },
       because: mentioning('paused'),
     });
-    expect(evaluate({ name: 'done', step: 'Stopped' }, facts('deleting', 'done')).read).not.toHaveProperty('object');
+    expect(
+      evaluateGuardClause({ name: 'done', step: 'Stopped' }, machineInput('deleting', 'done')).read,
+    ).not.toHaveProperty('object');
   });
 
   it('throws where nobody has such a fact: a mistake in a declaration', () => {
-    expect(() => evaluate({ name: 'done', step: 'Nonsense' }, facts('live'))).toThrow('Nonsense');
+    expect(() => evaluateGuardClause({ name: 'done', step: 'Nonsense' }, machineInput('live'))).toThrow('Nonsense');
   });
 });
 
 describe('describeTerm', () => {
   it('gives different terms different names', () => {
-    const term = fc.oneof(
-      fc.record({ name: fc.constantFrom('lifecycle' as const, 'not' as const), is: fc.constantFrom(...lifecycles) }),
+    const clause = fc.oneof(
+      fc.record({
+        name: fc.constantFrom('lifecycle' as const, 'not' as const),
+        is: fc.constantFrom(...lifecyclePhases),
+      }),
       fc.record({
         name: fc.constantFrom('done' as const, 'lost' as const),
         step: fc.constantFrom('DBSynced', ...deletionSteps),
       }),
     );
     fc.assert(
-      fc.property(term, term, (a, b) => {
-        expect(describeTerm(a) === describeTerm(b)).toBe(JSON.stringify(a) === JSON.stringify(b));
+      fc.property(clause, clause, (a, b) => {
+        expect(formatGuardClause(a) === formatGuardClause(b)).toBe(JSON.stringify(a) === JSON.stringify(b));
       }),
     );
   });

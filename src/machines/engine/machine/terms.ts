@@ -1,88 +1,100 @@
-import { illness, type DeletionStep, type Facts, type Lifecycle, type StepFact } from './facts.ts';
+import {
+  firstUnhealthyStep,
+  type DeletionStep,
+  type MachineInput,
+  type LifecyclePhase,
+  type StepStatus,
+} from './facts.ts';
 
 /** One named question about the facts. A guard is a list of them, all of which must hold. */
-export type Term =
-  | { readonly name: 'lifecycle'; readonly is: Lifecycle }
-  | { readonly name: 'not'; readonly is: Lifecycle }
+export type GuardClause =
+  | { readonly name: 'lifecycle'; readonly is: LifecyclePhase }
+  | { readonly name: 'not'; readonly is: LifecyclePhase }
   | { readonly name: 'done'; readonly step: string }
   | { readonly name: 'lost'; readonly step: string }
   | { readonly name: 'well' }
   | { readonly name: 'ill' };
 
 /** What a term read and whether it holds. The engine decides and explains by the same evaluation. */
-export interface Answer {
+export interface GuardResult {
   readonly term: string;
   readonly holds: boolean;
   readonly read: { readonly path: string; readonly value: string; readonly wanted: string; readonly object?: string };
   readonly because: string;
 }
 
-const lifecycleMessages: Readonly<Record<Lifecycle, string>> = {
+const lifecycleMessages: Readonly<Record<LifecyclePhase, string>> = {
   live: 'The resource is neither paused nor being deleted',
   paused: 'The resource is paused',
   deleting: 'The resource is being deleted',
 };
 
-export function evaluate(term: Term, facts: Facts): Answer {
-  switch (term.name) {
+export function evaluateGuardClause(clause: GuardClause, input: MachineInput): GuardResult {
+  switch (clause.name) {
     case 'lifecycle':
     case 'not': {
-      const holds = (facts.lifecycle === term.is) === (term.name === 'lifecycle');
+      const holds = (input.lifecycle === clause.is) === (clause.name === 'lifecycle');
       return {
-        term: describeTerm(term),
+        term: formatGuardClause(clause),
         holds,
-        read: { path: 'lifecycle', value: facts.lifecycle, wanted: term.name === 'not' ? `not ${term.is}` : term.is },
-        because: lifecycleMessages[facts.lifecycle],
+        read: {
+          path: 'lifecycle',
+          value: input.lifecycle,
+          wanted: clause.name === 'not' ? `not ${clause.is}` : clause.is,
+        },
+        because: lifecycleMessages[input.lifecycle],
       };
     }
     case 'well':
     case 'ill': {
-      const [step, fact] = illness(facts) ?? ['steps'];
+      const [step, status] = firstUnhealthyStep(input) ?? ['steps'];
       return {
-        term: describeTerm(term),
-        holds: (fact === undefined) === (term.name === 'well'),
+        term: formatGuardClause(clause),
+        holds: (status === undefined) === (clause.name === 'well'),
         read: {
           path: `${step}.healthy`,
-          value: String(fact === undefined),
-          wanted: String(term.name === 'well'),
-          ...objectOf(fact),
+          value: String(status === undefined),
+          wanted: String(clause.name === 'well'),
+          ...involvedObjectField(status),
         },
-        because: fact?.message ?? 'All steps are complete and healthy',
+        because: status?.message ?? 'All steps are complete and healthy',
       };
     }
     case 'done':
     case 'lost': {
-      const fact = factOf(term.step, facts);
+      const status = getStepStatus(clause.step, input);
       return {
-        term: describeTerm(term),
-        holds: (fact.is === 'done') === (term.name === 'done'),
+        term: formatGuardClause(clause),
+        holds: (status.health === 'done') === (clause.name === 'done'),
         read: {
-          path: `${term.step}.is`,
-          value: fact.is,
-          wanted: term.name === 'done' ? 'done' : 'not done',
-          ...objectOf(fact),
+          path: `${clause.step}.is`,
+          value: status.health,
+          wanted: clause.name === 'done' ? 'done' : 'not done',
+          ...involvedObjectField(status),
         },
-        because: fact.message,
+        because: status.message,
       };
     }
   }
 }
 
-function objectOf(fact: StepFact | undefined): { readonly object?: string } {
-  return fact?.by === undefined ? {} : { object: `${fact.by.kind}/${fact.by.name}` };
+function involvedObjectField(status: StepStatus | undefined): { readonly object?: string } {
+  return status?.involvedObject === undefined
+    ? {}
+    : { object: `${status.involvedObject.kind}/${status.involvedObject.name}` };
 }
 
 /** `done(DBSynced)`: how a term is written on an arrow. */
-export function describeTerm(term: Term): string {
-  switch (term.name) {
+export function formatGuardClause(clause: GuardClause): string {
+  switch (clause.name) {
     case 'lifecycle':
-      return term.is === 'live' ? 'resumed' : term.is;
+      return clause.is === 'live' ? 'resumed' : clause.is;
     case 'not':
-      return `not ${term.is}`;
+      return `not ${clause.is}`;
     case 'done':
-      return `done(${term.step})`;
+      return `done(${clause.step})`;
     case 'lost':
-      return `stepIncomplete(${term.step})`;
+      return `stepIncomplete(${clause.step})`;
     case 'well':
       return 'healthy';
     case 'ill':
@@ -90,8 +102,8 @@ export function describeTerm(term: Term): string {
   }
 }
 
-function factOf(step: string, facts: Facts): StepFact {
-  const found = facts.steps[step] ?? facts.deletion[step as DeletionStep];
-  if (found === undefined) throw new Error(`Step '${step}' has no observed state`);
-  return found;
+function getStepStatus(step: string, input: MachineInput): StepStatus {
+  const status = input.steps[step] ?? input.deletion[step as DeletionStep];
+  if (status === undefined) throw new Error(`Step '${step}' has no observed state`);
+  return status;
 }

@@ -4,7 +4,7 @@ import { z } from 'zod';
 export const MAX_LISTED_NODES = 64;
 
 /** The field `status.nodes` of each kind that runs Pods on labeled nodes. The metrics are derived from it. */
-export const nodesStatus = z
+export const nodesStatusSchema = z
   .object({
     ready: z.int().describe('Number of compute or network nodes of this custom resource that are reachable and ready.'),
     total: z
@@ -18,4 +18,4 @@ export const nodesStatus = z
   })
   .describe('Readiness of the compute or network nodes that a node label assigns to this custom resource.');
 
-export type NodesStatus = z.output<typeof nodesStatus>;
+export type NodesStatus = z.output<typeof nodesStatusSchema>;

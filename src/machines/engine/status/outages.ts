@@ -1,6 +1,6 @@
-import type { StepFact } from '../machine/facts.ts';
-import type { Serving } from './peers.ts';
-import { short } from './short.ts';
+import type { StepStatus } from '../machine/facts.ts';
+import type { ServiceAvailability } from './peers.ts';
+import { truncateMessage } from './short.ts';
 
 /** A time in which a resource that had been Ready was not. */
 export interface Outage {
@@ -20,119 +20,139 @@ export interface Outage {
 }
 
 /** What is known as a resource is looked at. */
-export interface Moment {
+export interface OutageInput {
   readonly isDegraded: boolean;
   /** As it was looked at last. */
   readonly wasReady: boolean;
   /** Since when its machine is where it is, RFC 3339. */
   readonly since: string;
   readonly now: number;
-  readonly fact: (Pick<StepFact, 'reason' | 'message'> & Partial<StepFact>) | undefined;
+  readonly blocker: (Pick<StepStatus, 'reason' | 'message'> & Partial<StepStatus>) | undefined;
   /** The resource itself, where no other object decides. */
   readonly self: { readonly kind: string; readonly name: string };
-  readonly serving: Serving;
+  readonly availability: ServiceAvailability;
   /** What `serving.since` was as it was looked at last; undefined where nobody noted it. */
-  readonly servedSince: number | undefined;
+  readonly previousAvailableSince: number | undefined;
 }
 
-const most = 20;
+const maxOutages = 20;
 /** What is over sooner is no outage; where it goes on serving, a Pod may take so long to come up. */
-const [briefMs, briefWhileServingMs] = [10_000, 60_000];
+const [minOutageMs, minOutageWhileAvailableMs] = [10_000, 60_000];
 /** Another one of the same object within this time is the same again. */
-const flapMs = 600_000;
+const mergeWindowMs = 600_000;
 
 /** When the present state becomes an outage that is noted; undefined where it is none, or noted already. */
-export function notedAt(outages: readonly Outage[], moment: Moment): number | undefined {
-  const { isDegraded, fact, serving, since, now } = moment;
-  if (!isDegraded || openOf(outages) !== undefined) return undefined;
+export function outageRecordingTime(outages: readonly Outage[], input: OutageInput): number | undefined {
+  const { isDegraded, blocker, availability, since, now } = input;
+  if (!isDegraded || findOngoing(outages) !== undefined) return undefined;
   // Nobody is to mend what goes with its namespace.
-  if (fact?.reason === 'NamespaceTerminating') return undefined;
-  if (fact?.lost === true) return now;
-  if (isPlanned(moment)) return undefined;
-  return beginOf(moment, since) + (serving.is ? briefWhileServingMs : briefMs);
+  if (blocker?.reason === 'NamespaceTerminating') return undefined;
+  if (blocker?.podsLost === true) return now;
+  if (isPlanned(input)) return undefined;
+  return outageStartTime(input, since) + (availability.available ? minOutageWhileAvailableMs : minOutageMs);
 }
 
 /** The outages of a resource, from those that were known. Pure; equal where nothing happened. */
-export function outagesAfter(known: readonly Outage[], moment: Moment): readonly Outage[] {
-  const open = openOf(known);
-  const before = open === undefined ? known : known.slice(0, -1);
-  const { isDegraded, now, serving } = moment;
-  if (open !== undefined) {
-    if (isDegraded && (open.remainedAvailable === true || !isPlanned(moment))) return [...before, wentOn(open, moment)];
-    const from = open.startTime === undefined ? 0 : Date.parse(open.startTime);
-    const until = serving.since !== undefined && serving.since > from ? Math.min(serving.since, now) : now;
-    return [...before, { ...open, endTime: timeOf(until) }];
+export function updateOutages(recorded: readonly Outage[], input: OutageInput): readonly Outage[] {
+  const ongoing = findOngoing(recorded);
+  const finished = ongoing === undefined ? recorded : recorded.slice(0, -1);
+  const { isDegraded, now, availability } = input;
+  if (ongoing !== undefined) {
+    if (isDegraded && (ongoing.remainedAvailable === true || !isPlanned(input)))
+      return [...finished, updateOngoing(ongoing, input)];
+    const from = ongoing.startTime === undefined ? 0 : Date.parse(ongoing.startTime);
+    const until =
+      availability.since !== undefined && availability.since > from ? Math.min(availability.since, now) : now;
+    return [...finished, { ...ongoing, endTime: formatTime(until) }];
   }
-  if (!isDegraded) return moment.wasReady ? withUnseen(known, moment) : known;
-  const at = notedAt(known, moment);
-  return at === undefined || at > now ? known : begun(known, moment);
+  if (!isDegraded) return input.wasReady ? withUnobservedOutage(recorded, input) : recorded;
+  const recordAt = outageRecordingTime(recorded, input);
+  return recordAt === undefined || recordAt > now ? recorded : startOutage(recorded, input);
 }
 
 /** It serves, and is not Ready for a change that was asked for. */
-function isPlanned({ serving, fact }: Moment): boolean {
-  return serving.is && fact?.rolling === true && fact.lost !== true;
+function isPlanned({ availability, blocker }: OutageInput): boolean {
+  return availability.available && blocker?.rollingOut === true && blocker.podsLost !== true;
 }
 
-function openOf(outages: readonly Outage[]): Outage | undefined {
+function findOngoing(outages: readonly Outage[]): Outage | undefined {
   const last = outages.at(-1);
   return last?.endTime === undefined ? last : undefined;
 }
 
-function begun(known: readonly Outage[], moment: Moment): readonly Outage[] {
-  const { serving, since } = moment;
-  const from = beginOf(moment, since);
-  const last = known.at(-1);
-  const now: Outage = {
-    startTime: timeOf(from),
-    ...decidedBy(moment),
-    ...(serving.is ? { remainedAvailable: true } : {}),
+function startOutage(recorded: readonly Outage[], input: OutageInput): readonly Outage[] {
+  const { availability, since } = input;
+  const from = outageStartTime(input, since);
+  const last = recorded.at(-1);
+  const outage: Outage = {
+    startTime: formatTime(from),
+    ...outageCause(input),
+    ...(availability.available ? { remainedAvailable: true } : {}),
   };
-  const isAgain =
+  const isRecurrence =
     last?.endTime !== undefined &&
-    last.kind === now.kind &&
-    last.name === now.name &&
-    from - Date.parse(last.endTime) < flapMs;
-  if (!isAgain) return [...known, now].slice(-most);
+    last.kind === outage.kind &&
+    last.name === outage.name &&
+    from - Date.parse(last.endTime) < mergeWindowMs;
+  if (!isRecurrence) return [...recorded, outage].slice(-maxOutages);
   const { endTime: _, remainedAvailable, ...first } = last;
-  const again = { ...first, reason: now.reason, message: now.message, count: (last.count ?? 1) + 1 };
-  return [...known.slice(0, -1), remainedAvailable === true && serving.is ? { ...again, remainedAvailable } : again];
+  const merged = { ...first, reason: outage.reason, message: outage.message, count: (last.count ?? 1) + 1 };
+  return [
+    ...recorded.slice(0, -1),
+    remainedAvailable === true && availability.available ? { ...merged, remainedAvailable } : merged,
+  ];
 }
 
 /** What was wrong is told better than that something comes up again. */
-function wentOn(open: Outage, moment: Moment): Outage {
-  const { remainedAvailable, ...rest } = open;
-  const kept = remainedAvailable === true && moment.serving.is ? { ...rest, remainedAvailable } : rest;
-  const isTelling = moment.fact?.troubled === true || moment.fact?.stalled === true;
-  return isTelling ? { ...kept, ...decidedBy(moment) } : kept;
+function updateOngoing(ongoing: Outage, input: OutageInput): Outage {
+  const { remainedAvailable, ...rest } = ongoing;
+  const kept = remainedAvailable === true && input.availability.available ? { ...rest, remainedAvailable } : rest;
+  const isBetterCause = input.blocker?.warning === true || input.blocker?.stalled === true;
+  return isBetterCause ? { ...kept, ...outageCause(input) } : kept;
 }
 
 /** One that came and went while no operator looked: only that it serves since another time tells of it. */
-function withUnseen(known: readonly Outage[], { serving, servedSince, now }: Moment): readonly Outage[] {
-  if (servedSince === undefined || serving.since === undefined || serving.since <= servedSince) return known;
-  const { since, brokeOffAt, by } = serving;
-  if (by === undefined || since > now) return known;
-  const from = brokeOffAt !== undefined && brokeOffAt >= servedSince ? brokeOffAt : undefined;
-  if (from !== undefined && since - from < briefMs) return known;
-  const last = known.at(-1);
-  if (last?.endTime !== undefined && Date.parse(last.endTime) >= since) return known;
-  const message = `${by.kind}/${by.name} was unavailable for a time, but had already recovered when the operator detected the outage`;
-  const unseen: Outage = { endTime: timeOf(since), ...by, reason: 'Unobserved', message };
-  return [...known, from === undefined ? unseen : { startTime: timeOf(from), ...unseen }].slice(-most);
+function withUnobservedOutage(
+  recorded: readonly Outage[],
+  { availability, previousAvailableSince, now }: OutageInput,
+): readonly Outage[] {
+  if (
+    previousAvailableSince === undefined ||
+    availability.since === undefined ||
+    availability.since <= previousAvailableSince
+  )
+    return recorded;
+  const { since, interruptedAt, involvedObject } = availability;
+  if (involvedObject === undefined || since > now) return recorded;
+  const from = interruptedAt !== undefined && interruptedAt >= previousAvailableSince ? interruptedAt : undefined;
+  if (from !== undefined && since - from < minOutageMs) return recorded;
+  const last = recorded.at(-1);
+  if (last?.endTime !== undefined && Date.parse(last.endTime) >= since) return recorded;
+  const message = `${involvedObject.kind}/${involvedObject.name} was unavailable for a time, but had already recovered when the operator detected the outage`;
+  const unobserved: Outage = { endTime: formatTime(since), ...involvedObject, reason: 'Unobserved', message };
+  return [...recorded, from === undefined ? unobserved : { startTime: formatTime(from), ...unobserved }].slice(
+    -maxOutages,
+  );
 }
 
-function decidedBy({ fact, self }: Moment): Pick<Outage, 'kind' | 'name' | 'reason' | 'message'> {
-  const { kind, name } = fact?.by ?? self;
-  return { kind, name, reason: fact?.reason ?? 'Degraded', message: short(fact?.message ?? '', 300) };
+function outageCause({ blocker, self }: OutageInput): Pick<Outage, 'kind' | 'name' | 'reason' | 'message'> {
+  const { kind, name } = blocker?.involvedObject ?? self;
+  return { kind, name, reason: blocker?.reason ?? 'Degraded', message: truncateMessage(blocker?.message ?? '', 300) };
 }
 
 /** By the object's own word, unless that is from before it was Ready; it may have served on for a while. */
-function beginOf({ fact, serving, servedSince }: Moment, since: string): number {
-  const seen = Date.parse(since);
-  if (!serving.is && serving.since !== undefined && serving.since > seen) return serving.since;
-  const said = (serving.is ? undefined : serving.since) ?? fact?.since;
-  return said === undefined || said > seen || (servedSince !== undefined && said < servedSince) ? seen : said;
+function outageStartTime({ blocker, availability, previousAvailableSince }: OutageInput, since: string): number {
+  const observedAt = Date.parse(since);
+  if (!availability.available && availability.since !== undefined && availability.since > observedAt)
+    return availability.since;
+  const reportedAt = (availability.available ? undefined : availability.since) ?? blocker?.since;
+  return reportedAt === undefined ||
+    reportedAt > observedAt ||
+    (previousAvailableSince !== undefined && reportedAt < previousAvailableSince)
+    ? observedAt
+    : reportedAt;
 }
 
-function timeOf(ms: number): string {
+function formatTime(ms: number): string {
   return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 }

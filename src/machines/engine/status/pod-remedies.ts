@@ -1,63 +1,72 @@
-import { before, describe, edit, logs, type Remedy } from './remedy.ts';
+import {
+  previousLogsCommand,
+  describeObjectCommand,
+  editSpecCommand,
+  logsCommand,
+  type RunbookEntry,
+} from './remedy.ts';
 
-const image: Remedy = {
-  about:
+const imagePullFailure: RunbookEntry = {
+  description:
     'The node cannot pull the container image. Check the image name, the image pull Secret, and that the registry is reachable.',
-  commands: [describe],
+  commands: [describeObjectCommand],
 };
-const memory: Remedy = {
-  about:
+const outOfMemory: RunbookEntry = {
+  description:
     'The container was killed because it ran out of memory. Raise its memory limit in the `resources` field of the spec.',
-  commands: [describe, edit],
+  commands: [describeObjectCommand, editSpecCommand],
 };
 
 /** Remedies for the failures of a single Pod or container, by condition reason. */
-export const podRemedies: Readonly<Record<string, Remedy>> = {
+export const podRunbook: Readonly<Record<string, RunbookEntry>> = {
   CrashLoopBackOff: {
-    about: 'The container keeps crashing. Check the logs of its previous run.',
-    commands: [before, describe],
+    description: 'The container keeps crashing. Check the logs of its previous run.',
+    commands: [previousLogsCommand, describeObjectCommand],
   },
   Degraded: {
-    about:
+    description:
       'A Pod is not ready. This is expected shortly after the Pod starts. If it stays unready, check its logs and Events.',
-    commands: [logs, describe],
+    commands: [logsCommand, describeObjectCommand],
   },
-  Error: { about: 'The container exited with an error. Check its logs.', commands: [logs, describe] },
-  OOMKilled: memory,
-  ErrImagePull: image,
-  ImagePullBackOff: image,
+  Error: {
+    description: 'The container exited with an error. Check its logs.',
+    commands: [logsCommand, describeObjectCommand],
+  },
+  OOMKilled: outOfMemory,
+  ErrImagePull: imagePullFailure,
+  ImagePullBackOff: imagePullFailure,
   InvalidImageName: {
-    isForPeople: true,
-    about: 'The container image name is not valid. Correct the image in the spec.',
-    commands: [edit],
+    requiresUserAction: true,
+    description: 'The container image name is not valid. Correct the image in the spec.',
+    commands: [editSpecCommand],
   },
   CreateContainerConfigError: {
-    about:
+    description:
       'A Secret or ConfigMap that the Pod uses does not exist or lacks a key. The Events of the Pod name the object.',
-    commands: [describe],
+    commands: [describeObjectCommand],
   },
   CreateContainerError: {
-    about: 'The node cannot create the container. Check the Events of the Pod for the cause.',
-    commands: [describe],
+    description: 'The node cannot create the container. Check the Events of the Pod for the cause.',
+    commands: [describeObjectCommand],
   },
   RunContainerError: {
-    about: 'The node cannot start the container. Check the Events of the Pod for the cause.',
-    commands: [describe],
+    description: 'The node cannot start the container. Check the Events of the Pod for the cause.',
+    commands: [describeObjectCommand],
   },
   Evicted: {
-    about:
+    description:
       'The Pod was evicted because its node ran out of memory or disk space. Free up resources on the node, or raise the resource requests of the Pod to match its usage.',
-    commands: [describe, 'kubectl describe nodes'],
+    commands: [describeObjectCommand, 'kubectl describe nodes'],
   },
   Unschedulable: {
-    about:
+    description:
       'The Pod cannot be scheduled, because no node has enough free resources or matches its scheduling constraints. Add a node, lower the resource requests, or relax the constraints.',
-    commands: [describe, 'kubectl describe nodes'],
+    commands: [describeObjectCommand, 'kubectl describe nodes'],
   },
   PodStuckTerminating: {
-    isForPeople: true,
-    about:
+    requiresUserAction: true,
+    description:
       'The Pod cannot finish terminating, usually because its node is unreachable. If the node is permanently lost, delete the Node object so that the Pod starts on another node. Do not delete a Node that may still be running, because two Pods could then write to the same volume.',
-    commands: ['kubectl get nodes', describe],
+    commands: ['kubectl get nodes', describeObjectCommand],
   },
 };

@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { remedies } from './remedies.ts';
+import { runbookByReason } from './remedies.ts';
 
 /** Reasons with which a resource goes on by itself, or that are those of something else than a resource that waits. */
-const needNothing = new Set(
+const reasonsWithoutAction = new Set(
   `Absent InvalidAnnotation PauseRequested Available BackupExpired BackupRecorded BackupTimeInvalid Bound CleanUpSkipped DataAccepted DataMayBeOutdated DataReadopted DeadlineExceeded CRDDeleted
   DependencyNotAvailable Done Drifted Exists JobRunning JobTerminating KeyChanged NamespaceTerminating NoAddress JobResultMissing NoBackupRecorded
   NotNeeded NotReady NotRun OldRunActive Orphaned Superseded PodNotSeen PodsTerminating NotStalled Progressing Ready Recreating Rendered RollingOut
@@ -18,15 +18,19 @@ it('tells what to do about each reason that the machines give', () => {
   const files = readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((file) =>
     /(?<!\.test)\.ts$/.test(file),
   );
-  const given = files.flatMap((file) =>
+  const usedReasons = files.flatMap((file) =>
     [...readFileSync(join(root, file), 'utf8').matchAll(/reason: '(\w+)'/g)].map(([, reason = '']) => reason),
   );
-  expect(given.length).toBeGreaterThan(50);
-  expect([...new Set(given)].filter((reason) => !(reason in remedies) && !needNothing.has(reason))).toEqual([]);
+  expect(usedReasons.length).toBeGreaterThan(50);
+  expect(
+    [...new Set(usedReasons)].filter((reason) => !(reason in runbookByReason) && !reasonsWithoutAction.has(reason)),
+  ).toEqual([]);
 });
 
-it.each(Object.entries(remedies))('%s knows no word that nobody fills in', (_, { about, commands }) => {
-  expect(about).toMatch(/^[A-Z].*\.$/);
-  const words = commands.flatMap((command) => command.match(/\$\w+/g) ?? []);
-  expect(['$NS', '$OBJECT', '$CONTAINER', '$RESOURCE', '$SPEC', '$OPERATOR']).toEqual(expect.arrayContaining(words));
+it.each(Object.entries(runbookByReason))('%s knows no word that nobody fills in', (_, { description, commands }) => {
+  expect(description).toMatch(/^[A-Z].*\.$/);
+  const placeholders = commands.flatMap((command) => command.match(/\$\w+/g) ?? []);
+  expect(['$NS', '$OBJECT', '$CONTAINER', '$RESOURCE', '$SPEC', '$OPERATOR']).toEqual(
+    expect.arrayContaining(placeholders),
+  );
 });

@@ -1,34 +1,40 @@
-import type { Finding } from '../child.ts';
-import type { Kind } from '../kind.ts';
-import type { Scope } from '../scope.ts';
-import { availabilityOf, type Serving } from './peers.ts';
+import type { Observation } from '../child.ts';
+import type { KindDefinition } from '../kind.ts';
+import type { RenderContext } from '../scope.ts';
+import { dependencyUnavailable, type ServiceAvailability } from './peers.ts';
 
 /** It serves while each part that answers others does, and so does every resource that all requests need. */
-export function servingOf(kind: Kind, scope: Scope<unknown>, findings: readonly Finding[]): Serving {
-  const parts = findings.filter(({ serves }) => serves !== undefined);
-  const silent = parts.find(({ serves }) => serves === false);
-  if (silent !== undefined) {
-    const { reason, message, by, since } = silent;
-    const isStopped = silent.is === 'ready';
+export function computeAvailability(
+  kind: KindDefinition,
+  scope: RenderContext<unknown>,
+  observations: readonly Observation[],
+): ServiceAvailability {
+  const components = observations.filter(({ available }) => available !== undefined);
+  const unavailable = components.find(({ available }) => available === false);
+  if (unavailable !== undefined) {
+    const { reason, message, involvedObject, since } = unavailable;
+    const isStopped = unavailable.health === 'ready';
     return {
-      is: false,
+      available: false,
       reason: isStopped ? 'Stopped' : reason,
-      message: isStopped ? `${by.kind}/${by.name} is scaled to zero replicas` : message,
-      by,
+      message: isStopped ? `${involvedObject.kind}/${involvedObject.name} is scaled to zero replicas` : message,
+      involvedObject,
       ...(since === undefined ? {} : { since }),
     };
   }
-  for (const [name, use] of Object.entries(kind.plan.uses ?? {})) {
-    if (use.vital !== true || !scope.uses(name)) continue;
-    const lack = availabilityOf(scope.peer(name));
-    if (lack !== undefined) return { is: false, ...lack };
+  for (const [name, dependency] of Object.entries(kind.plan.dependencies ?? {})) {
+    if (dependency.critical !== true || !scope.hasDependency(name)) continue;
+    const failure = dependencyUnavailable(scope.dependency(name));
+    if (failure !== undefined) return { available: false, ...failure };
   }
-  const [latest] = parts.filter(({ since }) => since !== undefined).sort((a, b) => (b.since ?? 0) - (a.since ?? 0));
+  const [latest] = components
+    .filter(({ since }) => since !== undefined)
+    .sort((a, b) => (b.since ?? 0) - (a.since ?? 0));
   return {
-    is: true,
+    available: true,
     reason: 'Serving',
     message: 'The service is available to its clients',
-    ...(latest === undefined ? {} : { by: latest.by, since: latest.since ?? 0 }),
-    ...(latest?.brokeOffAt === undefined ? {} : { brokeOffAt: latest.brokeOffAt }),
+    ...(latest === undefined ? {} : { involvedObject: latest.involvedObject, since: latest.since ?? 0 }),
+    ...(latest?.interruptedAt === undefined ? {} : { interruptedAt: latest.interruptedAt }),
   };
 }

@@ -1,22 +1,22 @@
-const messageBytes = 1024;
+const maxMessageBytes = 1024;
 
 /** At most so many bytes as JSON, cut between two characters. */
-export function short(message: string, most = messageBytes): string {
+export function truncateMessage(message: string, maxBytes = maxMessageBytes): string {
   const text = message.toWellFormed();
-  if (text.length * 6 <= most) return text;
+  if (text.length * 6 <= maxBytes) return text;
   let bytes = 0;
   let end = 0;
-  let fits = 0;
+  let cutIndex = 0;
   for (const character of text) {
-    bytes += bytesOf(character);
-    if (bytes > most) return `${text.slice(0, fits)}…`;
+    bytes += jsonByteLength(character);
+    if (bytes > maxBytes) return `${text.slice(0, cutIndex)}…`;
     end += character.length;
-    if (bytes <= most - 3) fits = end;
+    if (bytes <= maxBytes - 3) cutIndex = end;
   }
   return text;
 }
 
-function bytesOf(character: string): number {
+function jsonByteLength(character: string): number {
   const code = character.codePointAt(0) ?? 0;
   if (code < 0x80) return JSON.stringify(character).length - 2;
   return code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;

@@ -3,77 +3,88 @@ import { mentioning } from '../../../../test/support/messages.ts';
 import { now } from '../../../../test/support/scope.ts';
 import type { Condition, KubeObject } from '../../../kube/object.ts';
 import { kinds } from '../../index.ts';
-import type { Kind } from '../kind.ts';
-import { emptyLedger } from '../ledger.ts';
-import type { Decision } from '../machine/decide.ts';
-import { fact, type Facts, type Progress, type StepFact } from '../machine/facts.ts';
-import type { View } from '../observe.ts';
-import { obstacleIn, passages, statusFor, type Failure } from './status.ts';
-import { storedStatus, type Passage, type Status } from './stored.ts';
+import type { KindDefinition } from '../kind.ts';
+import { emptyCheckpoint } from '../ledger.ts';
+import type { MachineDecision } from '../machine/decide.ts';
+import { createStepStatus, type MachineInput, type StepProgress, type StepStatus } from '../machine/facts.ts';
+import type { ObservedState } from '../observe.ts';
+import { findReadinessBlocker, buildTransitionRecords, buildStatus, type ActionFailure } from './status.ts';
+import { readStoredStatus, type TransitionRecord, type CustomResourceStatus } from './stored.ts';
 
-const keystone = kinds.find((kind) => kind.declaration.kind === 'Keystone') as Kind;
+const keystone = kinds.find((kind) => kind.declaration.kind === 'Keystone') as KindDefinition;
 const steps = keystone.stepNames;
 
-const ended = (is: Progress): Facts['deletion'] => ({
-  Unreferenced: fact(is),
-  Stopped: fact(is),
-  CleanedUp: fact(is),
-  Removed: fact(is),
+const deletionSteps = (progress: StepProgress): MachineInput['deletion'] => ({
+  Unreferenced: createStepStatus(progress),
+  Stopped: createStepStatus(progress),
+  CleanedUp: createStepStatus(progress),
+  Removed: createStepStatus(progress),
 });
 
-function viewOf(
-  facts: Partial<Record<string, StepFact>> = {},
-  more: Partial<View> & { lifecycle?: Facts['lifecycle'] } = {},
-): View {
-  const { lifecycle = 'live', ...rest } = more;
+function observedState(
+  stepStatuses: Partial<Record<string, StepStatus>> = {},
+  overrides: Partial<ObservedState> & { lifecycle?: MachineInput['lifecycle'] } = {},
+): ObservedState {
+  const { lifecycle = 'live', ...rest } = overrides;
   return {
-    facts: {
+    machineInput: {
       lifecycle,
-      steps: Object.fromEntries(steps.map((name) => [name, facts[name] ?? fact('done')])),
-      deletion: ended('todo'),
+      steps: Object.fromEntries(steps.map((name) => [name, stepStatuses[name] ?? createStepStatus('done')])),
+      deletion: deletionSteps('todo'),
     },
-    dues: new Map(),
-    ledger: emptyLedger,
+    actions: new Map(),
+    checkpoint: emptyCheckpoint,
     attempts: {},
-    notes: [],
-    wakeAt: undefined,
-    foreign: [],
-    unexplained: [],
+    events: [],
+    requeueAt: undefined,
+    watches: [],
+    pendingDiagnoses: [],
     kindStatus: {},
-    serving: { is: true, reason: 'Serving', message: 'it answers' },
+    availability: { available: true, reason: 'Serving', message: 'it answers' },
     ...rest,
   };
 }
 
-function decisionTo(state: string, crossed: Decision['crossed'] = []): Decision {
-  return { state, crossed, effects: [], why: [] };
+function decisionTo(state: string, transitions: MachineDecision['transitions'] = []): MachineDecision {
+  return { state, transitions, effects: [], candidates: [] };
 }
 
-const cr = (status?: Status, generation = 1): KubeObject => ({
+const cr = (status?: CustomResourceStatus, generation = 1): KubeObject => ({
   apiVersion: 'openstack.k8s.io/v1alpha1',
   kind: 'Keystone',
   metadata: { name: 'keystone', namespace: 'ns', generation },
   ...(status === undefined ? {} : { status: { ...status } }),
 });
 
-const statusOf = (view: View, before?: Status, at = now, passed: Passage[] = [], failure?: Failure, state = 'Ready') =>
-  statusFor(keystone, cr(before), view, decisionTo(state), at, passed, failure);
+const statusOf = (
+  observed: ObservedState,
+  previous?: CustomResourceStatus,
+  at = now,
+  takenTransitions: TransitionRecord[] = [],
+  failure?: ActionFailure,
+  state = 'Ready',
+) => buildStatus(keystone, cr(previous), observed, decisionTo(state), at, takenTransitions, failure);
 
-const conditionOf = (status: Status, type: string): Condition => {
+const conditionOf = (status: CustomResourceStatus, type: string): Condition => {
   const found = status.conditions.find((condition) => condition.type === type);
   if (found === undefined) throw new Error(`no condition ${type}`);
   return found;
 };
 
-const passage = (to: string, why = 'because'): Passage => ({ at: new Date(now).toISOString(), from: 'x', to, why });
-const ill: StepFact = {
-  is: 'done',
+const transitionRecord = (to: string, why = 'because'): TransitionRecord => ({
+  at: new Date(now).toISOString(),
+  from: 'x',
+  to,
+  why,
+});
+const unhealthy: StepStatus = {
+  health: 'done',
   healthy: false,
   reason: 'Degraded',
   message: 'Deployment/keystone-api: 0 of 1 replicas available',
 };
-const open: StepFact = {
-  is: 'working',
+const incomplete: StepStatus = {
+  health: 'working',
   healthy: false,
   reason: 'JobRunning',
   message: 'Job/keystone-db-sync is running',
@@ -81,8 +92,15 @@ const open: StepFact = {
 
 describe('conditions', () => {
   it('has one for each step from the first second, each once, of the present generation', () => {
-    const nothing = Object.fromEntries(steps.map((name) => [name, fact('todo')]));
-    const { conditions } = statusFor(keystone, cr(undefined, 7), viewOf(nothing), decisionTo('Pending'), now, []);
+    const notStarted = Object.fromEntries(steps.map((name) => [name, createStepStatus('todo')]));
+    const { conditions } = buildStatus(
+      keystone,
+      cr(undefined, 7),
+      observedState(notStarted),
+      decisionTo('Pending'),
+      now,
+      [],
+    );
     expect(conditions.map((condition) => condition.type)).toEqual([
       'Ready',
       'Available',
@@ -91,33 +109,46 @@ describe('conditions', () => {
       ...steps,
     ]);
     expect(conditions.every((condition) => condition.observedGeneration === 7)).toBe(true);
-    const ofSteps = conditions.filter(({ type }) => type === 'Ready' || steps.includes(type));
-    expect(ofSteps.map(({ status }) => status)).toEqual(['Ready', ...steps].map(() => 'False'));
+    const stepConditions = conditions.filter(({ type }) => type === 'Ready' || steps.includes(type));
+    expect(stepConditions.map(({ status }) => status)).toEqual(['Ready', ...steps].map(() => 'False'));
   });
 
   it('is Ready only when every step is done and works', () => {
-    expect(conditionOf(statusOf(viewOf()), 'Ready').status).toBe('True');
+    expect(conditionOf(statusOf(observedState()), 'Ready').status).toBe('True');
     for (const name of steps) {
-      for (const is of ['todo', 'working', 'failed', 'lost', 'blocked'] as const) {
-        expect(conditionOf(statusOf(viewOf({ [name]: fact(is, `${name} is ${is}`) })), 'Ready')).toMatchObject({
+      for (const progress of ['todo', 'working', 'failed', 'lost', 'blocked'] as const) {
+        expect(
+          conditionOf(
+            statusOf(observedState({ [name]: createStepStatus(progress, `${name} is ${progress}`) })),
+            'Ready',
+          ),
+        ).toMatchObject({
           status: 'False',
-          message: `${name} is ${is}`,
+          message: `${name} is ${progress}`,
         });
       }
-      const sick = statusOf(viewOf({ [name]: ill }));
-      expect(conditionOf(sick, 'Ready')).toMatchObject({ status: 'False', reason: 'Degraded', message: ill.message });
-      expect(conditionOf(sick, name).status).toBe('False');
+      const degraded = statusOf(observedState({ [name]: unhealthy }));
+      expect(conditionOf(degraded, 'Ready')).toMatchObject({
+        status: 'False',
+        reason: 'Degraded',
+        message: unhealthy.message,
+      });
+      expect(conditionOf(degraded, name).status).toBe('False');
     }
   });
 
   it('lets the first step that is not done say why, and those after it say what they wait for', () => {
     const status = statusOf(
-      viewOf({ DBSynced: open, Deployed: fact('todo', 'Deployment is not there'), Bootstrapped: fact('todo') }),
+      observedState({
+        DBSynced: incomplete,
+        Deployed: createStepStatus('todo', 'Deployment is not there'),
+        Bootstrapped: createStepStatus('todo'),
+      }),
     );
     expect(conditionOf(status, 'DBSynced')).toMatchObject({
       status: 'False',
       reason: 'JobRunning',
-      message: open.message,
+      message: incomplete.message,
     });
     expect(conditionOf(status, 'Deployed')).toMatchObject({
       status: 'False',
@@ -125,34 +156,36 @@ describe('conditions', () => {
       message: mentioning('DBSynced'),
     });
     expect(conditionOf(status, 'DBCreated').status).toBe('True');
-    expect(status.waitingFor).toBe(open.message);
+    expect(status.waitingFor).toBe(incomplete.message);
   });
 
   it('tells of a step that is not done before one that is only ill', () => {
-    expect(statusOf(viewOf({ SecretsReady: ill, DBSynced: open })).waitingFor).toBe(open.message);
+    expect(statusOf(observedState({ SecretsReady: unhealthy, DBSynced: incomplete })).waitingFor).toBe(
+      incomplete.message,
+    );
   });
 
   it('is Stalled for a step that needs a person, and for a failure that trying again cannot mend', () => {
-    expect(conditionOf(statusOf(viewOf()), 'Stalled').status).toBe('False');
-    const lost = { ...fact('lost', 'Secret/x is gone'), reason: 'SecretLost', stalled: true };
-    expect(conditionOf(statusOf(viewOf({ SecretsReady: lost })), 'Stalled')).toMatchObject({
+    expect(conditionOf(statusOf(observedState()), 'Stalled').status).toBe('False');
+    const lost = { ...createStepStatus('lost', 'Secret/x is gone'), reason: 'SecretLost', stalled: true };
+    expect(conditionOf(statusOf(observedState({ SecretsReady: lost })), 'Stalled')).toMatchObject({
       status: 'True',
       reason: 'SecretLost',
       message: 'Secret/x is gone',
     });
     const failure = { reason: 'Invalid', message: 'spec.x: no', terminal: true };
-    expect(conditionOf(statusOf(viewOf({ Deployed: open }), undefined, now, [], failure), 'Stalled').reason).toBe(
-      'Invalid',
-    );
-    const passing = { ...failure, terminal: false };
-    expect(conditionOf(statusOf(viewOf({ Deployed: open }), undefined, now, [], passing), 'Stalled').status).toBe(
-      'False',
-    );
+    expect(
+      conditionOf(statusOf(observedState({ Deployed: incomplete }), undefined, now, [], failure), 'Stalled').reason,
+    ).toBe('Invalid');
+    const transient = { ...failure, terminal: false };
+    expect(
+      conditionOf(statusOf(observedState({ Deployed: incomplete }), undefined, now, [], transient), 'Stalled').status,
+    ).toBe('False');
   });
 
   it('is not Ready after a failure, and tells of it', () => {
     const failure = { reason: 'Forbidden', message: 'quota exceeded', terminal: false };
-    const status = statusOf(viewOf(), undefined, now, [], failure);
+    const status = statusOf(observedState(), undefined, now, [], failure);
     expect(conditionOf(status, 'Ready')).toMatchObject({
       status: 'False',
       reason: 'Forbidden',
@@ -162,63 +195,75 @@ describe('conditions', () => {
   });
 
   it('says that it is paused only while it is, and stays Ready where nothing is open', () => {
-    const paused = statusOf(viewOf({}, { lifecycle: 'paused' }), undefined, now, [], undefined, 'Paused');
+    const paused = statusOf(observedState({}, { lifecycle: 'paused' }), undefined, now, [], undefined, 'Paused');
     expect(conditionOf(paused, 'Paused').status).toBe('True');
     expect(conditionOf(paused, 'Ready').status).toBe('True');
-    const waiting = statusOf(viewOf({ DBSynced: open }, { lifecycle: 'paused' }));
+    const waiting = statusOf(observedState({ DBSynced: incomplete }, { lifecycle: 'paused' }));
     expect(conditionOf(waiting, 'Ready')).toMatchObject({ status: 'False', reason: 'Paused' });
-    expect(waiting.waitingFor).toContain(open.message);
-    expect(statusOf(viewOf()).conditions.some((condition) => condition.type === 'Paused')).toBe(false);
+    expect(waiting.waitingFor).toContain(incomplete.message);
+    expect(statusOf(observedState()).conditions.some((condition) => condition.type === 'Paused')).toBe(false);
   });
 
   it('is never Ready while it is being deleted, and says what holds it', () => {
-    const view = viewOf({}, { lifecycle: 'deleting' });
-    const held = { ...fact('blocked', 'Keystone/k still refers to it'), reason: 'StillReferenced' };
-    const facts = { ...view.facts, deletion: { ...ended('todo'), Unreferenced: held } };
-    const status = statusOf({ ...view, facts }, undefined, now, [], undefined, 'Deleting.Requested');
+    const observed = observedState({}, { lifecycle: 'deleting' });
+    const blocked = { ...createStepStatus('blocked', 'Keystone/k still refers to it'), reason: 'StillReferenced' };
+    const machineInput = { ...observed.machineInput, deletion: { ...deletionSteps('todo'), Unreferenced: blocked } };
+    const status = statusOf({ ...observed, machineInput }, undefined, now, [], undefined, 'Deleting.Requested');
     expect(conditionOf(status, 'Ready')).toMatchObject({
       status: 'False',
       reason: 'StillReferenced',
-      message: held.message,
+      message: blocked.message,
     });
-    expect(status.waitingFor).toBe(held.message);
+    expect(status.waitingFor).toBe(blocked.message);
     expect(status.state).toBe('Deleting');
     expect(status.machine.state).toBe('Deleting.Requested');
-    expect(obstacleIn(keystone, { ...view, facts: { ...facts, deletion: ended('done') } })).toBeUndefined();
+    expect(
+      findReadinessBlocker(keystone, {
+        ...observed,
+        machineInput: { ...machineInput, deletion: deletionSteps('done') },
+      }),
+    ).toBeUndefined();
   });
 });
 
 describe('times', () => {
   it('stay, and the whole status with them, where nothing changes', () => {
-    const view = viewOf({ DBSynced: open });
-    const first = statusOf(view, undefined, now, [passage('DBCreated')], undefined, 'DBCreated');
-    expect(statusOf(view, first, now + 3_600_000, [], undefined, 'DBCreated')).toEqual(first);
-    expect(statusOf(view, structuredClone(first), now + 3_600_000, [], undefined, 'DBCreated')).toEqual(first);
+    const observed = observedState({ DBSynced: incomplete });
+    const first = statusOf(observed, undefined, now, [transitionRecord('DBCreated')], undefined, 'DBCreated');
+    expect(statusOf(observed, first, now + 3_600_000, [], undefined, 'DBCreated')).toEqual(first);
+    expect(statusOf(observed, structuredClone(first), now + 3_600_000, [], undefined, 'DBCreated')).toEqual(first);
   });
 
   it('of a condition stay while only its words change, and move with its status', () => {
-    const first = statusOf(viewOf({ DBSynced: open }));
-    const later = statusOf(viewOf({ DBSynced: { ...open, reason: 'Other', message: 'other' } }), first, now + 60_000);
+    const first = statusOf(observedState({ DBSynced: incomplete }));
+    const later = statusOf(
+      observedState({ DBSynced: { ...incomplete, reason: 'Other', message: 'other' } }),
+      first,
+      now + 60_000,
+    );
     expect(conditionOf(later, 'DBSynced')).toMatchObject({
       reason: 'Other',
       lastTransitionTime: '2026-01-01T00:00:00Z',
     });
-    const done = statusOf(viewOf(), later, now + 120_000);
+    const done = statusOf(observedState(), later, now + 120_000);
     expect(conditionOf(done, 'DBSynced').lastTransitionTime).toBe('2026-01-01T00:02:00Z');
     expect(conditionOf(done, 'DBCreated').lastTransitionTime).toBe('2026-01-01T00:00:00Z');
   });
 
   it('of the state moves when it was left, even if it came back', () => {
-    const first = statusOf(viewOf());
-    expect(statusOf(viewOf(), first, now + 1000).machine.since).toBe(first.machine.since);
-    const again = statusOf(viewOf(), first, now + 1000, [passage('Deployed'), passage('Ready')]);
+    const first = statusOf(observedState());
+    expect(statusOf(observedState(), first, now + 1000).machine.since).toBe(first.machine.since);
+    const again = statusOf(observedState(), first, now + 1000, [
+      transitionRecord('Deployed'),
+      transitionRecord('Ready'),
+    ]);
     expect(again.machine.since).toBe('2026-01-01T00:00:01.000Z');
   });
 
   it('of the next try is told only while a Job has failed', () => {
     const attempts = { 'db-sync': { key: '{}', failures: 2 } };
-    expect(statusOf(viewOf({}, { wakeAt: now + 5000 })).machine.retryAt).toBeUndefined();
-    expect(statusOf(viewOf({}, { wakeAt: now + 5000, attempts })).machine).toMatchObject({
+    expect(statusOf(observedState({}, { requeueAt: now + 5000 })).machine.retryAt).toBeUndefined();
+    expect(statusOf(observedState({}, { requeueAt: now + 5000, attempts })).machine).toMatchObject({
       attempts,
       retryAt: '2026-01-01T00:00:05.000Z',
     });
@@ -227,21 +272,22 @@ describe('times', () => {
 
 describe('history', () => {
   it('keeps the last 20 arrows, the newest last', () => {
-    let status: Status | undefined;
-    for (let count = 0; count < 30; count++) status = statusOf(viewOf(), status, now, [passage(`S${count}`)]);
+    let status: CustomResourceStatus | undefined;
+    for (let count = 0; count < 30; count++)
+      status = statusOf(observedState(), status, now, [transitionRecord(`S${count}`)]);
     expect(status?.machine.history.map((each) => each.to)).toEqual(
       Array.from({ length: 20 }, (_, at) => `S${at + 10}`),
     );
   });
 
   it('tells of each arrow what its terms read', () => {
-    const view = viewOf({ DBCreated: fact('done', 'Job/keystone-db-create has succeeded') });
-    const crossed = [
-      { from: 'SecretsReady', to: 'DBCreated', terms: [{ name: 'done', step: 'DBCreated' }] as const },
-      { from: 'DBCreated', to: 'Paused', terms: [{ name: 'lifecycle', is: 'paused' }] as const },
-      { from: 'Bootstrapped', to: 'Ready', terms: [] },
+    const observed = observedState({ DBCreated: createStepStatus('done', 'Job/keystone-db-create has succeeded') });
+    const transitions = [
+      { from: 'SecretsReady', to: 'DBCreated', clauses: [{ name: 'done', step: 'DBCreated' }] as const },
+      { from: 'DBCreated', to: 'Paused', clauses: [{ name: 'lifecycle', is: 'paused' }] as const },
+      { from: 'Bootstrapped', to: 'Ready', clauses: [] },
     ];
-    expect(passages(decisionTo('Ready', crossed), view, now).map((each) => each.why)).toEqual([
+    expect(buildTransitionRecords(decisionTo('Ready', transitions), observed, now).map((each) => each.why)).toEqual([
       'Job/keystone-db-create has succeeded',
       mentioning('active'),
       expect.stringMatching(/\S/),
@@ -258,23 +304,25 @@ describe('size', () => {
     { what: 'control characters, which JSON escapes most', unit: '\u0001' },
   ])('is at most 32 KiB where every message is endless $what', ({ unit }) => {
     const message = unit.repeat(50_000);
-    const all = Object.fromEntries(steps.map((name) => [name, { ...fact('blocked', message), stalled: true }]));
+    const all = Object.fromEntries(
+      steps.map((name) => [name, { ...createStepStatus('blocked', message), stalled: true }]),
+    );
     const failure = { reason: 'Invalid', message, terminal: true };
-    const crossed = Array.from({ length: 25 }, () => ({
+    const transitions = Array.from({ length: 25 }, () => ({
       from: 'Pending',
       to: 'SecretsReady',
-      terms: [{ name: 'done', step: 'SecretsReady' }] as const,
+      clauses: [{ name: 'done', step: 'SecretsReady' }] as const,
     }));
-    const view = viewOf(all);
-    const passed = passages(decisionTo('Pending', crossed), view, now);
-    const status = statusOf(view, undefined, now, passed, failure, 'Pending');
+    const observed = observedState(all);
+    const takenTransitions = buildTransitionRecords(decisionTo('Pending', transitions), observed, now);
+    const status = statusOf(observed, undefined, now, takenTransitions, failure, 'Pending');
     expect(Buffer.byteLength(JSON.stringify(status))).toBeLessThan(32 * 1024);
     expect(conditionOf(status, 'Ready').message.length).toBeGreaterThan(100);
   });
 
   it('cuts no character in two: the API server would store another text, and each look would write again', () => {
-    for (const lead of ['', 'x', 'xx', 'xxx']) {
-      const status = statusOf(viewOf({ DBSynced: { ...open, message: lead + '😀'.repeat(5000) } }));
+    for (const prefix of ['', 'x', 'xx', 'xxx']) {
+      const status = statusOf(observedState({ DBSynced: { ...incomplete, message: prefix + '😀'.repeat(5000) } }));
       expect(status.waitingFor?.isWellFormed()).toBe(true);
       expect(status.waitingFor?.endsWith('…')).toBe(true);
     }
@@ -291,12 +339,12 @@ describe('storedStatus', () => {
     { machine: { state: 7, version: 1 } },
     { machine: { state: 'Ready' } },
   ])('is nothing where it says %j', (status) => {
-    expect(storedStatus({ ...cr(), status })).toBeUndefined();
+    expect(readStoredStatus({ ...cr(), status })).toBeUndefined();
   });
 
   it('takes what can be used of a spoilt one', () => {
-    const spoilt = { conditions: 'x', machine: { state: 'Ready', version: 1, since: 5, history: {} } };
-    expect(storedStatus({ ...cr(), status: spoilt })).toMatchObject({
+    const corrupted = { conditions: 'x', machine: { state: 'Ready', version: 1, since: 5, history: {} } };
+    expect(readStoredStatus({ ...cr(), status: corrupted })).toMatchObject({
       conditions: [],
       observedGeneration: 0,
       machine: { state: 'Ready', version: 1, history: [] },
@@ -304,7 +352,14 @@ describe('storedStatus', () => {
   });
 
   it('reads back what was written', () => {
-    const status = statusOf(viewOf({ DBSynced: open }), undefined, now, [passage('DBCreated')], undefined, 'DBCreated');
-    expect(storedStatus(cr(status))?.machine).toEqual(status.machine);
+    const status = statusOf(
+      observedState({ DBSynced: incomplete }),
+      undefined,
+      now,
+      [transitionRecord('DBCreated')],
+      undefined,
+      'DBCreated',
+    );
+    expect(readStoredStatus(cr(status))?.machine).toEqual(status.machine);
   });
 });

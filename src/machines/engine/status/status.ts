@@ -1,28 +1,28 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../annotations.ts';
-import type { Kind, Told } from '../kind.ts';
-import { type Ledger } from '../ledger.ts';
-import type { Decision } from '../machine/decide.ts';
-import type { StepFact } from '../machine/facts.ts';
-import type { View } from '../observe.ts';
-import { notedAt, outagesAfter, type Moment } from './outages.ts';
-import { needsOf } from './needs.ts';
-import { short } from './short.ts';
-import { type Cause, type Passage, type Status, storedStatus } from './stored.ts';
+import type { KindDefinition, ConditionInput } from '../kind.ts';
+import { type Checkpoint } from '../ledger.ts';
+import type { MachineDecision } from '../machine/decide.ts';
+import type { StepStatus } from '../machine/facts.ts';
+import type { ObservedState } from '../observe.ts';
+import { outageRecordingTime, updateOutages, type OutageInput } from './outages.ts';
+import { classifyBlocker } from './needs.ts';
+import { truncateMessage } from './short.ts';
+import { type NotReadyCause, type TransitionRecord, type CustomResourceStatus, readStoredStatus } from './stored.ts';
 
 /** Something that went wrong while acting, in words for the status. */
-export interface Failure {
+export interface ActionFailure {
   readonly reason: string;
   readonly message: string;
   readonly terminal: boolean;
 }
 
 /** The same as a fact: what cannot be brought back is not well. */
-export function failureFact({ reason, message, terminal }: Failure): StepFact {
-  return { is: 'failed', healthy: false, reason, message, troubled: true, ...(terminal ? { stalled: true } : {}) };
+export function failureToStepStatus({ reason, message, terminal }: ActionFailure): StepStatus {
+  return { health: 'failed', healthy: false, reason, message, warning: true, ...(terminal ? { stalled: true } : {}) };
 }
 
-const historyLength = 20;
+const maxHistoryLength = 20;
 
 const lifecycleMessages = {
   live: 'Reconciliation is active',
@@ -34,155 +34,179 @@ const lifecycleMessages = {
  * The whole status, from the view and the decision. Times of what did not change are taken over from `before`, so that
  * an equal world gives an equal status and nothing is written.
  */
-export function statusFor(
-  kind: Kind,
+export function buildStatus(
+  kind: KindDefinition,
   cr: KubeObject,
-  view: View,
-  decision: Decision,
+  observed: ObservedState,
+  decision: MachineDecision,
   now: number,
-  passed: readonly Passage[],
-  failure?: Failure,
-  prove?: (settled: Ledger['completed']) => string,
-): Status {
-  const before = storedStatus(cr);
+  takenTransitions: readonly TransitionRecord[],
+  failure?: ActionFailure,
+  sign?: (completed: Checkpoint['completed']) => string,
+): CustomResourceStatus {
+  const previous = readStoredStatus(cr);
   const generation = cr.metadata.generation ?? 0;
   const at = new Date(now).toISOString();
-  const obstacle = obstacleIn(kind, view, failure);
-  const wanted = conditionsFor(kind, view, obstacle, failure);
-  const moved = before?.machine.state !== decision.state || passed.length > 0;
-  const since = moved ? at : (before?.machine.since ?? at);
-  const cause = obstacle === undefined ? undefined : causeFor(cr, obstacle, before?.cause, now);
-  const moment = momentOf(cr, view, decision, now, since, obstacle);
-  const outages = outagesAfter(before?.outages ?? [], moment);
-  const { since: servingSince } = view.serving;
+  const blocker = findReadinessBlocker(kind, observed, failure);
+  const desiredConditions = buildConditions(kind, observed, blocker, failure);
+  const hasMoved = previous?.machine.state !== decision.state || takenTransitions.length > 0;
+  const since = hasMoved ? at : (previous?.machine.since ?? at);
+  const cause = blocker === undefined ? undefined : buildCause(cr, blocker, previous?.cause, now);
+  const outageInput = buildOutageInput(cr, observed, decision, now, since, blocker);
+  const outages = updateOutages(previous?.outages ?? [], outageInput);
+  const { since: servingSince } = observed.availability;
   return {
-    conditions: wanted.map(({ wakeAt: _, ...condition }) => {
-      const old = before?.conditions.find((candidate) => candidate.type === condition.type);
-      const lastTransitionTime = old?.status === condition.status ? old.lastTransitionTime : secondOf(now);
-      return { ...condition, message: short(condition.message), observedGeneration: generation, lastTransitionTime };
+    conditions: desiredConditions.map(({ requeueAt: _, ...condition }) => {
+      const old = previous?.conditions.find((candidate) => candidate.type === condition.type);
+      const lastTransitionTime = old?.status === condition.status ? old.lastTransitionTime : toKubernetesTime(now);
+      return {
+        ...condition,
+        message: truncateMessage(condition.message),
+        observedGeneration: generation,
+        lastTransitionTime,
+      };
     }),
     observedGeneration: generation,
     state: decision.state.split('.')[0] ?? decision.state,
-    ...(obstacle === undefined ? {} : { waitingFor: short(obstacle.message) }),
+    ...(blocker === undefined ? {} : { waitingFor: truncateMessage(blocker.message) }),
     ...(cause === undefined ? {} : { cause }),
     ...(outages.length === 0 ? {} : { outages }),
-    ...view.kindStatus,
+    ...observed.kindStatus,
     machine: {
       version: kind.plan.version,
       state: decision.state,
       since,
-      ...(!view.serving.is || servingSince === undefined ? {} : { servingSince: new Date(servingSince).toISOString() }),
-      ...(Object.keys(view.attempts).length === 0 ? {} : { attempts: view.attempts }),
-      ...(view.wakeAt === undefined || Object.keys(view.attempts).length === 0
+      ...(!observed.availability.available || servingSince === undefined
         ? {}
-        : { retryAt: new Date(view.wakeAt).toISOString() }),
-      checkpoint: view.ledger,
-      ...(prove === undefined || Object.keys(view.ledger.completed).length === 0
+        : { servingSince: new Date(servingSince).toISOString() }),
+      ...(Object.keys(observed.attempts).length === 0 ? {} : { attempts: observed.attempts }),
+      ...(observed.requeueAt === undefined || Object.keys(observed.attempts).length === 0
         ? {}
-        : { signature: prove(view.ledger.completed) }),
-      history: [...(before?.machine.history ?? []), ...passed.filter((passage) => !isOfOutage(passage))].slice(
-        -historyLength,
-      ),
+        : { retryAt: new Date(observed.requeueAt).toISOString() }),
+      checkpoint: observed.checkpoint,
+      ...(sign === undefined || Object.keys(observed.checkpoint.completed).length === 0
+        ? {}
+        : { signature: sign(observed.checkpoint.completed) }),
+      history: [
+        ...(previous?.machine.history ?? []),
+        ...takenTransitions.filter((transition) => !isOutageTransition(transition)),
+      ].slice(-maxHistoryLength),
     },
   };
 }
 
 /** What is told of in the list of outages, if it lasts. */
-export function isOfOutage({ from, to }: Pick<Passage, 'from' | 'to'>): boolean {
+export function isOutageTransition({ from, to }: Pick<TransitionRecord, 'from' | 'to'>): boolean {
   return (from === 'Ready' && to === 'Degraded') || (from === 'Degraded' && to === 'Ready');
 }
 
 /** When what goes on becomes an outage, which is to be noted then; undefined where it is none, or noted already. */
-export function outageAt(
-  kind: Kind,
+export function nextOutageCheckTime(
+  kind: KindDefinition,
   cr: KubeObject,
-  view: View,
-  decision: Decision,
-  status: Status,
+  observed: ObservedState,
+  decision: MachineDecision,
+  status: CustomResourceStatus,
   now: number,
-  failure?: Failure,
+  failure?: ActionFailure,
 ): number | undefined {
-  const moment = momentOf(cr, view, decision, now, status.machine.since, obstacleIn(kind, view, failure));
-  return notedAt(status.outages ?? [], moment);
+  const outageInput = buildOutageInput(
+    cr,
+    observed,
+    decision,
+    now,
+    status.machine.since,
+    findReadinessBlocker(kind, observed, failure),
+  );
+  return outageRecordingTime(status.outages ?? [], outageInput);
 }
 
-function momentOf(
+function buildOutageInput(
   cr: KubeObject,
-  view: View,
-  decision: Decision,
+  observed: ObservedState,
+  decision: MachineDecision,
   now: number,
   since: string,
-  fact: Obstacle | undefined,
-): Moment {
-  const before = storedStatus(cr)?.machine;
-  const servedSince = Date.parse(before?.servingSince ?? '');
+  blocker: Blocker | undefined,
+): OutageInput {
+  const previous = readStoredStatus(cr)?.machine;
+  const previousAvailableSince = Date.parse(previous?.servingSince ?? '');
   return {
     isDegraded: decision.state === 'Degraded',
-    wasReady: before?.state === 'Ready',
+    wasReady: previous?.state === 'Ready',
     since,
     now,
-    fact,
+    blocker,
     self: { kind: cr.kind, name: cr.metadata.name },
-    serving: view.serving,
-    servedSince: Number.isNaN(servedSince) ? undefined : servedSince,
+    availability: observed.availability,
+    previousAvailableSince: Number.isNaN(previousAvailableSince) ? undefined : previousAvailableSince,
   };
 }
 
 /** Since when it is so is taken over while the same object decides by the same reason. */
-function causeFor(cr: KubeObject, obstacle: Obstacle, before: Cause | undefined, now: number): Cause {
-  const { kind, name } = obstacle.by ?? { kind: cr.kind, name: cr.metadata.name };
-  const { reason } = obstacle;
-  const isSame = before?.kind === kind && before.name === name && before.reason === reason;
-  const since = isSame ? before.since : secondOf(obstacle.since ?? now);
-  return { kind, name, reason, since, needs: needsOf(obstacle) };
+function buildCause(cr: KubeObject, blocker: Blocker, previous: NotReadyCause | undefined, now: number): NotReadyCause {
+  const { kind, name } = blocker.involvedObject ?? { kind: cr.kind, name: cr.metadata.name };
+  const { reason } = blocker;
+  const isSame = previous?.kind === kind && previous.name === name && previous.reason === reason;
+  const since = isSame ? previous.since : toKubernetesTime(blocker.since ?? now);
+  return { kind, name, reason, since, needs: classifyBlocker(blocker) };
 }
 
 /** What stands between a resource and Ready: the fact of a step, or a failure. */
-type Obstacle = Pick<StepFact, 'reason' | 'message'> & Partial<StepFact>;
+type Blocker = Pick<StepStatus, 'reason' | 'message'> & Partial<StepStatus>;
 
 /** The first thing that stands between the resource and Ready. */
-export function obstacleIn(kind: Kind, view: View, failure?: Failure): Obstacle | undefined {
-  if (view.facts.lifecycle === 'deleting') {
-    const open = Object.values(view.facts.deletion).find((step) => step.is !== 'done');
-    return failure === undefined ? open : failureFact(failure);
+export function findReadinessBlocker(
+  kind: KindDefinition,
+  observed: ObservedState,
+  failure?: ActionFailure,
+): Blocker | undefined {
+  if (observed.machineInput.lifecycle === 'deleting') {
+    const incomplete = Object.values(observed.machineInput.deletion).find((step) => step.health !== 'done');
+    return failure === undefined ? incomplete : failureToStepStatus(failure);
   }
-  const facts = kind.stepNames.map((name) => view.facts.steps[name]);
-  const open =
-    facts.find((step) => step !== undefined && step.is !== 'done') ?? facts.find((step) => step?.healthy === false);
-  if (view.facts.lifecycle === 'paused' && open !== undefined) {
-    return { reason: 'Paused', message: `Reconciliation is paused; ${open.message}` };
+  const steps = kind.stepNames.map((name) => observed.machineInput.steps[name]);
+  const incomplete =
+    steps.find((step) => step !== undefined && step.health !== 'done') ?? steps.find((step) => step?.healthy === false);
+  if (observed.machineInput.lifecycle === 'paused' && incomplete !== undefined) {
+    return { reason: 'Paused', message: `Reconciliation is paused; ${incomplete.message}` };
   }
-  return failure === undefined ? open : failureFact(failure);
+  return failure === undefined ? incomplete : failureToStepStatus(failure);
 }
 
-function conditionsFor(kind: Kind, view: View, obstacle: Obstacle | undefined, failure: Failure | undefined): Told[] {
-  const { lifecycle, steps } = view.facts;
-  const stalledBy = Object.values(lifecycle === 'deleting' ? view.facts.deletion : steps).find(
+function buildConditions(
+  kind: KindDefinition,
+  observed: ObservedState,
+  blocker: Blocker | undefined,
+  failure: ActionFailure | undefined,
+): ConditionInput[] {
+  const { lifecycle, steps } = observed.machineInput;
+  const stalledBy = Object.values(lifecycle === 'deleting' ? observed.machineInput.deletion : steps).find(
     (step) => step.stalled === true,
   );
-  const ready: Told =
+  const ready: ConditionInput =
     lifecycle === 'deleting'
       ? {
           type: 'Ready',
           status: 'False',
-          reason: obstacle?.reason ?? 'Deleting',
-          message: obstacle?.message ?? 'The resource is being deleted',
+          reason: blocker?.reason ?? 'Deleting',
+          message: blocker?.message ?? 'The resource is being deleted',
         }
-      : obstacle === undefined
+      : blocker === undefined
         ? { type: 'Ready', status: 'True', reason: 'Ready', message: 'All steps are complete and healthy' }
-        : { type: 'Ready', status: 'False', reason: obstacle.reason, message: obstacle.message };
-  const stalled: Told =
+        : { type: 'Ready', status: 'False', reason: blocker.reason, message: blocker.message };
+  const stalled: ConditionInput =
     stalledBy !== undefined
       ? { type: 'Stalled', status: 'True', reason: stalledBy.reason, message: stalledBy.message }
       : failure?.terminal === true
         ? { type: 'Stalled', status: 'True', reason: failure.reason, message: failure.message }
         : { type: 'Stalled', status: 'False', reason: 'NotStalled', message: 'No user action is required' };
   // As kstatus has it: there only while it is true.
-  const isAtWork = obstacle !== undefined && lifecycle === 'live' && stalled.status === 'False';
-  const reconciling: Told[] = isAtWork
-    ? [{ type: 'Reconciling', status: 'True', reason: obstacle.reason, message: obstacle.message }]
+  const isReconciling = blocker !== undefined && lifecycle === 'live' && stalled.status === 'False';
+  const reconciling: ConditionInput[] = isReconciling
+    ? [{ type: 'Reconciling', status: 'True', reason: blocker.reason, message: blocker.message }]
     : [];
-  const paused: Told[] =
+  const paused: ConditionInput[] =
     lifecycle === 'paused'
       ? [
           {
@@ -193,50 +217,64 @@ function conditionsFor(kind: Kind, view: View, obstacle: Obstacle | undefined, f
           },
         ]
       : [];
-  const tolerated: Told[] =
-    view.tolerated === undefined
+  const imagesAllowed: ConditionInput[] =
+    observed.toleratedImageMessage === undefined
       ? []
-      : [{ type: 'ImagesAllowed', status: 'False', reason: 'ImageNotAllowed', message: view.tolerated }];
-  const { is, reason, message } = view.serving;
-  const available: Told = { type: 'Available', status: is ? 'True' : 'False', reason, message };
+      : [
+          {
+            type: 'ImagesAllowed',
+            status: 'False',
+            reason: 'ImageNotAllowed',
+            message: observed.toleratedImageMessage,
+          },
+        ];
+  const { available: isAvailable, reason, message } = observed.availability;
+  const available: ConditionInput = { type: 'Available', status: isAvailable ? 'True' : 'False', reason, message };
   return [
     ready,
     available,
     ...reconciling,
     stalled,
     ...paused,
-    ...tolerated,
-    ...(view.conditions ?? []),
-    ...kind.stepNames.map((name) => stepCondition(kind, name, view)),
+    ...imagesAllowed,
+    ...(observed.conditions ?? []),
+    ...kind.stepNames.map((name) => stepCondition(kind, name, observed)),
   ];
 }
 
 /** The first step that is not done says why; those after it say what they wait for. */
-function stepCondition(kind: Kind, name: string, view: View): Told {
-  const step = view.facts.steps[name];
+function stepCondition(kind: KindDefinition, name: string, observed: ObservedState): ConditionInput {
+  const step = observed.machineInput.steps[name];
   if (step === undefined)
     return { type: name, status: 'Unknown', reason: 'Unknown', message: 'This step has not been evaluated yet' };
-  if (step.is === 'done' && step.healthy) return { type: name, status: 'True', reason: 'Done', message: step.message };
-  const open = kind.stepNames.find((other) => view.facts.steps[other]?.is !== 'done');
-  if (step.is === 'todo' && open !== undefined && open !== name) {
-    return { type: name, status: 'False', reason: 'Waiting', message: `Waiting for step ${open} to complete` };
+  if (step.health === 'done' && step.healthy)
+    return { type: name, status: 'True', reason: 'Done', message: step.message };
+  const incomplete = kind.stepNames.find((other) => observed.machineInput.steps[other]?.health !== 'done');
+  if (step.health === 'todo' && incomplete !== undefined && incomplete !== name) {
+    return { type: name, status: 'False', reason: 'Waiting', message: `Waiting for step ${incomplete} to complete` };
   }
   return { type: name, status: 'False', reason: step.reason, message: step.message };
 }
 
 /** The causes of the arrows followed, from the facts that their terms read. */
-export function passages(decision: Decision, view: View, now: number): Passage[] {
+export function buildTransitionRecords(
+  decision: MachineDecision,
+  observed: ObservedState,
+  now: number,
+): TransitionRecord[] {
   const at = new Date(now).toISOString();
-  return decision.crossed.map(({ from, to, terms }) => ({
+  return decision.transitions.map(({ from, to, clauses }) => ({
     at,
     from,
     to,
-    why: short(
-      terms.length === 0
+    why: truncateMessage(
+      clauses.length === 0
         ? 'All steps are complete'
-        : terms
-            .map((term) =>
-              'step' in term ? causeOf(term.step, factFor(view, term.step)) : lifecycleMessages[view.facts.lifecycle],
+        : clauses
+            .map((clause) =>
+              'step' in clause
+                ? describeStepCause(clause.step, findStepStatus(observed, clause.step))
+                : lifecycleMessages[observed.machineInput.lifecycle],
             )
             .join('; '),
       200,
@@ -245,18 +283,21 @@ export function passages(decision: Decision, view: View, now: number): Passage[]
 }
 
 /** A step that was done before and is not well now lets pass all the same; its message is of what is not well. */
-function causeOf(step: string, fact: StepFact | undefined): string {
-  if (fact === undefined) return step;
-  return fact.is === 'done' && !fact.healthy
-    ? `Step ${step} completed earlier but is unhealthy now (${fact.message})`
-    : fact.message;
+function describeStepCause(step: string, status: StepStatus | undefined): string {
+  if (status === undefined) return step;
+  return status.health === 'done' && !status.healthy
+    ? `Step ${step} completed earlier but is unhealthy now (${status.message})`
+    : status.message;
 }
 
-function factFor(view: View, step: string): StepFact | undefined {
-  return view.facts.steps[step] ?? view.facts.deletion[step as keyof View['facts']['deletion']];
+function findStepStatus(observed: ObservedState, step: string): StepStatus | undefined {
+  return (
+    observed.machineInput.steps[step] ??
+    observed.machineInput.deletion[step as keyof ObservedState['machineInput']['deletion']]
+  );
 }
 
 /** As metav1.Time has it. */
-function secondOf(ms: number): string {
+function toKubernetesTime(ms: number): string {
   return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 }

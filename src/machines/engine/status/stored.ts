@@ -1,38 +1,38 @@
 import type { Condition, KubeObject } from '../../../kube/object.ts';
-import { readLedger, type Ledger } from '../ledger.ts';
-import type { Position } from '../machine/decide.ts';
-import type { Attempts } from '../scope.ts';
+import { readCheckpoint, type Checkpoint } from '../ledger.ts';
+import type { PersistedState } from '../machine/decide.ts';
+import type { FailedJobAttempts } from '../scope.ts';
 import type { Outage } from './outages.ts';
-import type { Needs } from './needs.ts';
+import type { BlockerCategory } from './needs.ts';
 
 /** `status.machine`: what the machine needs to go on from here, and what it went through. */
-export interface MachineStatus extends Position {
+export interface MachineStatus extends PersistedState {
   readonly since: string;
-  readonly attempts?: Attempts;
+  readonly attempts?: FailedJobAttempts;
   readonly retryAt?: string;
   /** Since when what answers others has done so without a break, by the objects' own times. */
   readonly servingSince?: string;
-  readonly checkpoint: Ledger;
+  readonly checkpoint: Checkpoint;
   /** That an operator wrote what the record says of images. */
   readonly signature?: string;
-  readonly history: readonly Passage[];
+  readonly history: readonly TransitionRecord[];
 }
 
 /** One arrow that was followed, with its cause. */
-export interface Passage {
+export interface TransitionRecord {
   readonly at: string;
   readonly from: string;
   readonly to: string;
   readonly why: string;
 }
 
-export interface Status {
+export interface CustomResourceStatus {
   readonly conditions: readonly Condition[];
   readonly observedGeneration: number;
   readonly state: string;
   /** A sentence for people; `cause` is the same as data. */
   readonly waitingFor?: string;
-  readonly cause?: Cause;
+  readonly cause?: NotReadyCause;
   /** When it was not Ready though it had been: the oldest first. */
   readonly outages?: readonly Outage[];
   readonly machine: MachineStatus;
@@ -40,25 +40,25 @@ export interface Status {
 }
 
 /** What stands between a resource and Ready. */
-export interface Cause {
+export interface NotReadyCause {
   /** The object that decides; the resource itself where no other does. */
   readonly kind: string;
   readonly name: string;
   readonly reason: string;
   /** RFC 3339. */
   readonly since: string;
-  readonly needs: Needs;
+  readonly needs: BlockerCategory;
 }
 
 /** What the status alone remembers; undefined where there is none. */
-export function storedLedger(cr: KubeObject): Ledger | undefined {
-  const stored = storedStatus(cr);
-  return stored === undefined ? undefined : readLedger(undefined, stored.machine.checkpoint);
+export function readStatusCheckpoint(cr: KubeObject): Checkpoint | undefined {
+  const stored = readStoredStatus(cr);
+  return stored === undefined ? undefined : readCheckpoint(undefined, stored.machine.checkpoint);
 }
 
 /** The status as it was stored; undefined when it is missing or not ours to read. */
-export function storedStatus(cr: KubeObject): Status | undefined {
-  const status = cr['status'] as Partial<Status> | undefined;
+export function readStoredStatus(cr: KubeObject): CustomResourceStatus | undefined {
+  const status = cr['status'] as Partial<CustomResourceStatus> | undefined;
   const machine = status?.machine as Partial<MachineStatus> | undefined;
   if (typeof machine?.state !== 'string' || typeof machine.version !== 'number') return undefined;
   return {
@@ -71,7 +71,7 @@ export function storedStatus(cr: KubeObject): Status | undefined {
       version: machine.version,
       state: machine.state,
       since: typeof machine.since === 'string' ? machine.since : new Date(0).toISOString(),
-      checkpoint: machine.checkpoint as Ledger,
+      checkpoint: machine.checkpoint as Checkpoint,
       history: Array.isArray(machine.history) ? machine.history : [],
     },
   };

@@ -1,61 +1,78 @@
-import { changedTerms, isOvertaken } from '../../engine/ledger.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
+import { changedJobInputs, isJobRunInvalidated } from '../../engine/ledger.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
 import { secretDigest } from '../data/secret.ts';
-import { identityPrelude } from '../openstack/identity-script.ts';
-import { credentialId as id, credentialName, identityUrl, identityUser } from '../openstack/identity.ts';
-import { imageOfPeer } from '../pods/pod-spec.ts';
-import { bin, configMounts } from '../pods/program.ts';
-import { trustVariable } from '../tls/api-tls.ts';
-import type { Credential } from './credential.ts';
-import { hasLeastPrivilege, type Privileged } from './least-privilege.ts';
+import { keystoneClientPrelude } from '../openstack/identity-script.ts';
+import {
+  applicationCredentialSecretId as id,
+  applicationCredentialName,
+  keystoneDependencyUrl,
+  keystoneUid,
+} from '../openstack/identity.ts';
+import { dependencyImage } from '../pods/pod-spec.ts';
+import { kollaVenvBinary, configFileMounts } from '../pods/program.ts';
+import { apiCABundleEnv } from '../tls/api-tls.ts';
+import type { RotatableCredential } from './credential.ts';
+import { isLeastPrivilegeEnabled, type LeastPrivilegeSpec } from './least-privilege.ts';
 
 /** By which Pods log in to Keystone. The password of their user, which makes and ends such, is read by Jobs alone. */
-export const applicationCredential: Credential<Privileged> = {
+export const applicationCredential: RotatableCredential<LeastPrivilegeSpec> = {
   id,
   keys: ['password'],
-  isWanted: hasLeastPrivilege,
+  isEnabled: isLeastPrivilegeEnabled,
   issuer: 'identity',
-  at: (scope) => {
-    const keystone = scope.peer('identity').name;
-    const { jobs, jobOutputs } = scope.record;
+  issuerInputs: (scope) => {
+    const keystone = scope.dependency('identity').name;
+    const { jobs, jobOutputs } = scope.checkpoint;
     // Again after each run of that Job: it may take a role from the user, and Keystone all of his credentials with it.
-    const { password: login = '', ...entry } = jobs['endpoint-create'] ?? {};
-    if (hasUser(scope, keystone)) return { ...entry, login, data: jobOutputs['endpoint-create'] ?? '' };
-    const by = { kind: 'Job', name: childName(scope, 'endpoint-create') };
+    const { password: login = '', ...endpointInputs } = jobs['endpoint-create'] ?? {};
+    if (hasKeystoneUser(scope, keystone))
+      return { ...endpointInputs, login, data: jobOutputs['endpoint-create'] ?? '' };
+    const involvedObject = { kind: 'Job', name: managedResourceName(scope, 'endpoint-create') };
     return {
       blocked: {
         reason: 'Waiting',
-        message: `The application credential cannot be created until Job/${by.name} has completed`,
-        by,
+        message: `The application credential cannot be created until Job/${involvedObject.name} has completed`,
+        involvedObject,
       },
     };
   },
-  program: (scope, verb) => ({
-    image: imageOfPeer(scope, 'identity', 'keystone'),
-    user: identityUser,
-    command: [bin('python3'), '-c', script, verb],
+  container: (scope, verb) => ({
+    image: dependencyImage(scope, 'identity', 'keystone'),
+    user: keystoneUid,
+    command: [kollaVenvBinary('python3'), '-c', applicationCredentialScript, verb],
     env: {
-      AUTH_URL: `${identityUrl(scope)}/v3`,
+      AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,
       SERVICE_USER: scope.kind.toLowerCase(),
-      ...(verb === 'remove' ? {} : { CREDENTIAL: credentialName(scope) }),
-      ...trustVariable(scope),
+      ...(verb === 'remove' ? {} : { CREDENTIAL: applicationCredentialName(scope) }),
+      ...apiCABundleEnv(scope),
     },
     mounts: [
-      ...configMounts(scope, {}),
-      { at: '/etc/catalog/service-password', secret: childName(scope, 'service-password'), file: 'password' },
-      ...(verb === 'remove' ? [] : [{ at: '/etc/catalog/secret', secret: childName(scope, id), file: 'password' }]),
+      ...configFileMounts(scope, {}),
+      {
+        path: '/etc/catalog/service-password',
+        secret: managedResourceName(scope, 'service-password'),
+        file: 'password',
+      },
+      ...(verb === 'remove'
+        ? []
+        : [{ path: '/etc/catalog/secret', secret: managedResourceName(scope, id), file: 'password' }]),
     ],
   }),
 };
 
 /** Whether this Keystone is known to have the user of the service, with its present password. */
-function hasUser(scope: Scope<Privileged>, keystone: string): boolean {
-  const made = scope.record.jobs['endpoint-create'];
-  const password = secretDigest(scope, { secret: childName(scope, 'service-password'), key: 'password' }) ?? '';
-  return made !== undefined && !isOvertaken(made) && changedTerms(made, { ...made, keystone, password }).length === 0;
+function hasKeystoneUser(scope: RenderContext<LeastPrivilegeSpec>, keystone: string): boolean {
+  const lastRun = scope.checkpoint.jobs['endpoint-create'];
+  const password =
+    secretDigest(scope, { secret: managedResourceName(scope, 'service-password'), key: 'password' }) ?? '';
+  return (
+    lastRun !== undefined &&
+    !isJobRunInvalidated(lastRun) &&
+    changedJobInputs(lastRun, { ...lastRun, keystone, password }).length === 0
+  );
 }
 
-const script = `${identityPrelude}
+const applicationCredentialScript = `${keystoneClientPrelude}
 import os
 
 url, name = os.environ["AUTH_URL"], os.environ.get("CREDENTIAL")

@@ -1,112 +1,120 @@
-import type { Child } from '../../engine/child.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { skipped } from '../data/clean-up.ts';
+import type { ManagedResource } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import { observeSkippedCleanup } from '../data/clean-up.ts';
 import {
-  brokerUserId as id,
-  credentialsOf,
-  hasBrokerUser,
-  loginAs,
-  managementPort,
-  userPrefix,
-  vhostOf,
+  brokerUserSecretId as id,
+  rabbitmqCredentialsSecretName,
+  hasDedicatedBrokerUser,
+  currentBrokerLogin,
+  rabbitmqManagementTlsPort,
+  brokerUserNamePrefix,
+  brokerVhostName,
   type MessagingSpec,
-  type Role,
+  type BrokerUserRole,
 } from '../openstack/messaging.ts';
-import { optional } from '../optional.ts';
-import { job } from '../pods/job.ts';
-import { imageOfPeer, type Program } from '../pods/pod-spec.ts';
-import type { Credential } from './credential.ts';
-import { hasLeastPrivilege } from './least-privilege.ts';
+import { optionalResource } from '../optional.ts';
+import { jobResource } from '../pods/job.ts';
+import { dependencyImage, type ContainerOptions } from '../pods/pod-spec.ts';
+import type { RotatableCredential } from './credential.ts';
+import { isLeastPrivilegeEnabled } from './least-privilege.ts';
 
-const ofComputes = 'nova|reply_.*|compute.*';
+const computeQueuePattern = 'nova|reply_.*|compute.*';
 /** Who sends them makes their queues, too. */
-const notices = '(versioned_)?notifications\\..*';
+const notificationQueuePattern = '(versioned_)?notifications\\..*';
 
 /**
  * What each may do in the virtual host of its service. A compute hears what is for computes, and answers: it can neither read
  * the queues of conductor and scheduler, nor bind one of its own to what is sent to them. It is no wall around a node:
  * Nova's conductor believes its computes.
  */
-const rights: Readonly<Record<Role, object>> = {
+const permissionsByRole: Readonly<Record<BrokerUserRole, object>> = {
   service: { permissions: { configure: '.*', write: '.*', read: '.*' } },
   compute: {
     permissions: {
-      configure: `^(${ofComputes}|${notices}|scheduler_fanout)$`,
-      write: `^(${ofComputes}|${notices}|scheduler_fanout|amq\\.default)$`,
-      read: `^(${ofComputes})$`,
+      configure: `^(${computeQueuePattern}|${notificationQueuePattern}|scheduler_fanout)$`,
+      write: `^(${computeQueuePattern}|${notificationQueuePattern}|scheduler_fanout|amq\\.default)$`,
+      read: `^(${computeQueuePattern})$`,
     },
-    'topic-permissions': { exchange: 'nova', write: `^(compute|conductor|${notices})`, read: `^(compute|${notices})` },
+    'topic-permissions': {
+      exchange: 'nova',
+      write: `^(compute|conductor|${notificationQueuePattern})`,
+      read: `^(compute|${notificationQueuePattern})`,
+    },
   },
 };
 
 /** Users of a RabbitMQ of ours, one for each of these roles, and none an administrator. */
-export function brokerUser(...roles: readonly Role[]): Credential<MessagingSpec> {
+export function rabbitmqUserCredential(...roles: readonly BrokerUserRole[]): RotatableCredential<MessagingSpec> {
   return {
     id,
     keys: roles.map((role) => `${role}-password`),
-    isWanted: hasBrokerUser,
+    isEnabled: hasDedicatedBrokerUser,
     issuer: 'messaging',
-    unless: (scope) => {
-      const { kind, name, object } = scope.peer('messaging');
-      if (object === undefined || hasLeastPrivilege(object['spec'])) return undefined;
+    blocker: (scope) => {
+      const { kind, name, object } = scope.dependency('messaging');
+      if (object === undefined || isLeastPrivilegeEnabled(object['spec'])) return undefined;
       const message = `${kind}/${name} does not allow a separate user for each service. Set spec.leastPrivilege to true on ${kind}/${name}`;
-      return { reason: 'DependencyNotReady', message, by: { kind, name } };
+      return { reason: 'DependencyNotReady', message, involvedObject: { kind, name } };
     },
-    at: (scope) => {
-      const { name, object } = scope.peer('messaging');
+    issuerInputs: (scope) => {
+      const { name, object } = scope.dependency('messaging');
       // Unknown is no change.
-      const known = scope.record.jobs[`${id}-grant`]?.['data'] ?? '';
-      return { broker: name, data: (object?.['status'] as { dataID?: string } | undefined)?.dataID ?? known };
+      const recordedDataID = scope.checkpoint.jobs[`${id}-grant`]?.['data'] ?? '';
+      return { broker: name, data: (object?.['status'] as { dataID?: string } | undefined)?.dataID ?? recordedDataID };
     },
-    program: (scope, verb) => program(scope, verb, verb === 'remove' ? [] : roles),
+    container: (scope, verb) => userJobContainer(scope, verb, verb === 'remove' ? [] : roles),
   };
 }
 
 /** Job `-broker-user-remove`, for `deletionPolicy: Delete`. */
-export function brokerUserRemoval(): Child<MessagingSpec> {
-  const made = `${id}-grant`;
-  const child = job<MessagingSpec>({
+export function rabbitmqUserRemovalJob(): ManagedResource<MessagingSpec> {
+  const grantJobId = `${id}-grant`;
+  const removalJob = jobResource<MessagingSpec>({
     id: `${id}-remove`,
-    key: ({ cr }) => ({ uid: cr.metadata.uid ?? '' }),
-    program: (scope) => ({ name: 'remove', ...program(scope, 'remove', []) }),
+    inputs: ({ cr }) => ({ uid: cr.metadata.uid ?? '' }),
+    container: (scope) => ({ name: 'remove', ...userJobContainer(scope, 'remove', []) }),
   });
-  const look = (scope: Scope<MessagingSpec>) =>
-    skipped(scope, {
-      peer: 'messaging',
-      made,
-      what: "The operator did not remove this service's users from RabbitMQ",
-    }) ?? child.look(scope);
-  return optional({ ...child, undoes: made, look }, (scope) =>
-    scope.uses('messaging') && scope.record.jobs[made] !== undefined
+  const observe = (scope: RenderContext<MessagingSpec>) =>
+    observeSkippedCleanup(scope, {
+      dependency: 'messaging',
+      setupJobId: grantJobId,
+      messagePrefix: "The operator did not remove this service's users from RabbitMQ",
+    }) ?? removalJob.observe(scope);
+  return optionalResource({ ...removalJob, undoes: grantJobId, observe }, (scope) =>
+    scope.hasDependency('messaging') && scope.checkpoint.jobs[grantJobId] !== undefined
       ? undefined
       : { reason: 'NotNeeded', message: 'This OpenStack service has no RabbitMQ users that need to be removed' },
   );
 }
 
 /** It has the password of the administrator, so it runs by the broker's image and not by that of the service. */
-function program(scope: Scope<MessagingSpec>, verb: string, roles: readonly Role[]): Omit<Program, 'name'> {
-  const broker = scope.peer('messaging');
-  const logins = roles.map((role) => ({ ...loginAs(scope, role), rights: rights[role] }));
-  const file = (secret: string, key: string) => ({ at: `/etc/broker/${key}`, secret, file: key });
+function userJobContainer(
+  scope: RenderContext<MessagingSpec>,
+  verb: string,
+  roles: readonly BrokerUserRole[],
+): Omit<ContainerOptions, 'name'> {
+  const broker = scope.dependency('messaging');
+  const logins = roles.map((role) => ({ ...currentBrokerLogin(scope, role), rights: permissionsByRole[role] }));
+  const mountSecretKey = (secret: string, key: string) => ({ path: `/etc/broker/${key}`, secret, file: key });
   return {
-    image: imageOfPeer(scope, 'messaging', 'rabbitmq'),
+    image: dependencyImage(scope, 'messaging', 'rabbitmq'),
     user: 42439,
-    command: ['python3', '-c', script, verb],
+    command: ['python3', '-c', rabbitmqUserScript, verb],
     env: {
-      URL: `https://${broker.name}.${scope.namespace}.svc:${managementPort}/api`,
-      VHOST: vhostOf(scope),
-      PREFIX: userPrefix(scope),
+      URL: `https://${broker.name}.${scope.namespace}.svc:${rabbitmqManagementTlsPort}/api`,
+      VHOST: brokerVhostName(scope),
+      PREFIX: brokerUserNamePrefix(scope),
       USERS: JSON.stringify(logins),
     },
     mounts: [
-      ...['username', 'password'].map((key) => file(credentialsOf(broker.name), key)),
-      file(childName(broker, 'tls'), 'ca.crt'),
-      ...logins.map(({ key }) => file(childName(scope, id), key)),
+      ...['username', 'password'].map((key) => mountSecretKey(rabbitmqCredentialsSecretName(broker.name), key)),
+      mountSecretKey(managedResourceName(broker, 'tls'), 'ca.crt'),
+      ...logins.map(({ key }) => mountSecretKey(managedResourceName(scope, id), key)),
     ],
   };
 }
 
-const script = `import base64
+const rabbitmqUserScript = `import base64
 import json
 import os
 import ssl

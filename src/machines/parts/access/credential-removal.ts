@@ -1,9 +1,9 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { Finding } from '../../engine/child.ts';
-import { keyText, overtake, type Key } from '../../engine/ledger.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { hasOwnSecret } from '../data/clean-up.ts';
-import { deletionOf } from '../deletion-of.ts';
+import type { Observation } from '../../engine/child.ts';
+import { serializeJobInputs, invalidateJobRun, type JobInputs } from '../../engine/ledger.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import { hasOwnedSecret } from '../data/clean-up.ts';
+import { buildDeleteAction } from '../deletion-of.ts';
 
 /*
  * Removal of a credential that the spec no longer requests:
@@ -12,27 +12,30 @@ import { deletionOf } from '../deletion-of.ts';
  */
 
 /** Whether a credential may still exist in Keystone or RabbitMQ. */
-export function mayBeGranted<Spec>(scope: Scope<Spec>, id: string): boolean {
-  return scope.record.jobs[`${id}-grant`] !== undefined || hasOwnSecret(scope, id);
+export function mayCredentialExist<Spec>(scope: RenderContext<Spec>, id: string): boolean {
+  return scope.checkpoint.jobs[`${id}-grant`] !== undefined || hasOwnedSecret(scope, id);
 }
 
 /** Inputs of the removal Job. With the generation, an earlier removal does not count for a credential that was granted again. */
-export function removalKey<Spec>({ cr: { metadata } }: Scope<Spec>): Key {
+export function credentialRemovalInputs<Spec>({ cr: { metadata } }: RenderContext<Spec>): JobInputs {
   return { removal: `${metadata.uid}/${metadata.generation}` };
 }
 
 /** Returns the next action or checkpoint change for the Secret of a credential that is being removed. */
-export function observeRemovedSecret<Spec>(scope: Scope<Spec>, id: string): Pick<Finding, 'due' | 'learned'> {
-  const { jobs, digests } = scope.record;
-  const grant = `${id}-grant`;
-  if (keyText(jobs[`${id}-revoke`] ?? {}) !== keyText(removalKey(scope))) {
+export function observeRemovedCredentialSecret<Spec>(
+  scope: RenderContext<Spec>,
+  id: string,
+): Pick<Observation, 'action' | 'checkpointPatch'> {
+  const { jobs, digests } = scope.checkpoint;
+  const grantJobId = `${id}-grant`;
+  if (serializeJobInputs(jobs[`${id}-revoke`] ?? {}) !== serializeJobInputs(credentialRemovalInputs(scope))) {
     // If the credential is requested again, the removal may already have run, so the grant Job must run again.
-    return { learned: { jobs: { [grant]: jobs[grant] && overtake(jobs[grant]) } } };
+    return { checkpointPatch: { jobs: { [grantJobId]: jobs[grantJobId] && invalidateJobRun(jobs[grantJobId]) } } };
   }
-  const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: childName(scope, id) });
-  if (live !== undefined && live.metadata.deletionTimestamp === undefined && hasOwnSecret(scope, id))
+  const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: managedResourceName(scope, id) });
+  if (live !== undefined && live.metadata.deletionTimestamp === undefined && hasOwnedSecret(scope, id))
     return {
-      due: deletionOf(
+      action: buildDeleteAction(
         Builtin.Secret,
         live,
         'Background',
@@ -41,6 +44,9 @@ export function observeRemovedSecret<Spec>(scope: Scope<Spec>, id: string): Pick
     };
   const ownDigests = Object.keys(digests).filter((path) => path.startsWith(`${id}/`));
   return {
-    learned: { jobs: { [grant]: undefined }, digests: Object.fromEntries(ownDigests.map((path) => [path, undefined])) },
+    checkpointPatch: {
+      jobs: { [grantJobId]: undefined },
+      digests: Object.fromEntries(ownDigests.map((path) => [path, undefined])),
+    },
   };
 }

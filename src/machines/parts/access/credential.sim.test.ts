@@ -1,65 +1,75 @@
 import type { V1JobSpec } from '@kubernetes/client-node';
 import { afterEach, describe, expect, it } from 'vitest';
-import { conditionOf, isReady, namespace, readyCloud, type TestCloud } from '../../../../test/support/cloud.ts';
+import {
+  conditionOf,
+  isReady,
+  namespace,
+  createReadyCluster,
+  type TestCluster,
+} from '../../../../test/support/cloud.ts';
 import { Builtin, type ResourceType } from '../../../kube/object.ts';
 import type { Operator } from '../../../runtime/operator.ts';
 import { Annotation } from '../../engine/annotations.ts';
 
-let cloud: TestCloud;
+let cloud: TestCluster;
 let operator: Operator;
 afterEach(() => {
   operator.kill();
   cloud.world.stop();
 });
 
-const specWith = (more: object = { leastPrivilege: true }) => ({ ovnNetwork: {}, nova: { virtType: 'fake' }, ...more });
-const write = (more?: object) => cloud.apply('OpenStackControlPlane', 'c', specWith(more));
+const specWith = (overrides: object = { leastPrivilege: true }) => ({
+  ovnNetwork: {},
+  nova: { virtType: 'fake' },
+  ...overrides,
+});
+const applySpec = (overrides?: object) => cloud.apply('OpenStackControlPlane', 'c', specWith(overrides));
 
-async function startReady(more?: object): Promise<void> {
-  cloud = await readyCloud([['OpenStackControlPlane', 'c', specWith(more)]]);
+async function startReady(overrides?: object): Promise<void> {
+  cloud = await createReadyCluster([['OpenStackControlPlane', 'c', specWith(overrides)]]);
   operator = await cloud.start();
 }
 
-const whole = () => cloud.cr('OpenStackControlPlane', 'c');
-const why = () => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.message ?? '';
-const all = (type: ResourceType) => cloud.world.api.store.list(type, namespace);
-const run = (id: string) => cloud.get(Builtin.Job, `c-nova-${id}`)?.metadata.uid;
-const textOf = (secret: string, key: string): string =>
+const controlPlane = () => cloud.cr('OpenStackControlPlane', 'c');
+const novaReadyMessage = () => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.message ?? '';
+const listObjects = (type: ResourceType) => cloud.world.api.store.list(type, namespace);
+const jobUid = (id: string) => cloud.get(Builtin.Job, `c-nova-${id}`)?.metadata.uid;
+const readSecretKey = (secret: string, key: string): string =>
   atob((cloud.get(Builtin.Secret, secret)?.['data'] as Record<string, string> | undefined)?.[key] ?? '');
-const urlIn = (secret: string, file: string) =>
-  new URL(/^transport_url = (.*)$/m.exec(textOf(secret, file))?.[1] ?? '');
-const pods = () =>
-  all(Builtin.Pod)
+const readTransportUrl = (secret: string, file: string) =>
+  new URL(/^transport_url = (.*)$/m.exec(readSecretKey(secret, file))?.[1] ?? '');
+const novaPodUids = () =>
+  listObjects(Builtin.Pod)
     .filter(({ metadata }) => metadata.name.startsWith('c-nova-') && metadata.ownerReferences?.[0]?.kind !== 'Job')
     .map(({ metadata }) => metadata.uid);
-const rotate = (what: string) =>
+const rotate = (target: string) =>
   cloud.admin.mergePatch(
     cloud.typeOf('Nova'),
     { namespace, name: 'c-nova' },
-    { metadata: { annotations: { [Annotation.rotate]: `${what}=${cloud.clock.now()}` } } },
+    { metadata: { annotations: { [Annotation.rotate]: `${target}=${cloud.clock.now()}` } } },
   );
 
-async function until(holds: () => boolean): Promise<void> {
-  expect(await cloud.clock.until(holds, 1_800_000), why()).toBe(true);
+async function waitFor(predicate: () => boolean): Promise<void> {
+  expect(await cloud.clock.advanceUntil(predicate, 1_800_000), novaReadyMessage()).toBe(true);
 }
-const ready = () => until(() => isReady(whole()) && isReady(cloud.cr('Nova', 'c-nova')));
+const waitForReady = () => waitFor(() => isReady(controlPlane()) && isReady(cloud.cr('Nova', 'c-nova')));
 
 it('a cloud that runs gives up the passwords of administrator and users, and takes them again when told', async () => {
   await startReady({});
-  const has = (): boolean[] =>
+  const sharedPasswordUsage = (): boolean[] =>
     ['c-rabbitmq-credentials', 'c-nova-service-password'].flatMap((secret) =>
       ['nova.conf', 'nova-compute.conf'].map((file) =>
-        textOf('c-nova-config', file).includes(textOf(secret, 'password')),
+        readSecretKey('c-nova-config', file).includes(readSecretKey(secret, 'password')),
       ),
     );
-  expect(has()).not.toContain(false);
-  await write();
-  await ready();
-  expect(has()).not.toContain(true);
+  expect(sharedPasswordUsage()).not.toContain(false);
+  await applySpec();
+  await waitForReady();
+  expect(sharedPasswordUsage()).not.toContain(true);
   const urls = [
-    urlIn('c-nova-config', 'nova.conf'),
-    urlIn('c-nova-config', 'nova-compute.conf'),
-    urlIn('c-neutron-config', 'neutron.conf'),
+    readTransportUrl('c-nova-config', 'nova.conf'),
+    readTransportUrl('c-nova-config', 'nova-compute.conf'),
+    readTransportUrl('c-neutron-config', 'neutron.conf'),
   ];
   expect(urls.map(({ username, pathname }) => `${username.replace(/_\d{8}T\d{6}Z$/, '')} ${pathname}`)).toEqual([
     'nova_c-nova_service //',
@@ -67,40 +77,40 @@ it('a cloud that runs gives up the passwords of administrator and users, and tak
     'neutron_c-neutron_service /c-neutron',
   ]);
   expect(new Set(urls.map(({ password }) => password)).size).toBe(3);
-  for (const { password } of urls) expect(JSON.stringify(all(Builtin.Job))).not.toContain(password);
-  await write({});
-  await ready();
-  expect(has()).not.toContain(false);
+  for (const { password } of urls) expect(JSON.stringify(listObjects(Builtin.Job))).not.toContain(password);
+  await applySpec({});
+  await waitForReady();
+  expect(sharedPasswordUsage()).not.toContain(false);
 });
 
 it.each(['broker-user', 'app-credential'])(
   'no Pod gets another %s before it is good, and the former is good while one has it',
   async (id) => {
     await startReady();
-    const [before, revoked] = [pods(), run(`${id}-revoke`)];
-    cloud.world.faults.begin(`job-fail:c-nova-${id}-grant`);
+    const [before, previousRevokeJob] = [novaPodUids(), jobUid(`${id}-revoke`)];
+    cloud.world.faults.inject(`job-fail:c-nova-${id}-grant`);
     await rotate(id);
     const reason = () => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.reason;
-    await until(() => reason() === 'JobFailed' && why().includes(`Job/c-nova-${id}-grant`));
+    await waitFor(() => reason() === 'JobFailed' && novaReadyMessage().includes(`Job/c-nova-${id}-grant`));
     await cloud.clock.advance(120_000);
-    expect(pods()).toEqual(before);
+    expect(novaPodUids()).toEqual(before);
 
-    cloud.world.faults.end();
-    await until(() => pods().some((pod) => !before.includes(pod)));
+    cloud.world.faults.clear();
+    await waitFor(() => novaPodUids().some((pod) => !before.includes(pod)));
     // In the middle of it: once more, and by another operator.
-    const between = pods();
+    const intermediatePods = novaPodUids();
     await rotate(id);
     operator.kill();
     operator = await cloud.start();
-    await until(() => ![revoked, undefined].includes(run(`${id}-revoke`)));
-    expect(pods().filter((pod) => between.includes(pod))).toEqual([]);
-    await ready();
+    await waitFor(() => ![previousRevokeJob, undefined].includes(jobUid(`${id}-revoke`)));
+    expect(novaPodUids().filter((pod) => intermediatePods.includes(pod))).toEqual([]);
+    await waitForReady();
   },
 );
 
 describe('disabling leastPrivilege', () => {
   const secrets = () =>
-    all(Builtin.Secret)
+    listObjects(Builtin.Secret)
       .map(({ metadata }) => metadata.name)
       .filter((name) => /-(app-credential|broker-user)$/.test(name))
       .toSorted();
@@ -112,46 +122,50 @@ describe('disabling leastPrivilege', () => {
       const { name } = object.metadata;
       if (type !== 'ADDED' || object.kind !== 'Job' || !/-(grant|revoke)$/.test(name)) return;
       const verb = (object['spec'] as V1JobSpec).template.spec?.containers[0]?.command?.at(-1);
-      jobs.push({ name, verb, pods: pods() });
+      jobs.push({ name, verb, pods: novaPodUids() });
     });
     return jobs;
   }
 
   it('revokes all credentials after the Pods that used them have terminated, and deletes their Secrets', async () => {
     await startReady();
-    const [oldPods, oldSecrets, jobs] = [pods(), secrets(), recordJobs()];
+    const [oldPods, oldSecrets, jobs] = [novaPodUids(), secrets(), recordJobs()];
     expect(oldSecrets).toHaveLength(6);
-    await write({});
-    await ready();
+    await applySpec({});
+    await waitForReady();
     await cloud.clock.advance(60_000);
     expect(jobs.map(({ name, verb }) => `${name} ${verb}`).toSorted()).toEqual(
       oldSecrets.map((secret) => `${secret}-revoke remove`),
     );
     const podsAtRemoval = jobs.flatMap((job) => (job.name.startsWith('c-nova-') ? job.pods : []));
     expect(podsAtRemoval.filter((pod) => oldPods.includes(pod))).toEqual([]);
-    expect([secrets(), run('broker-user-revoke'), run('app-credential-revoke')]).toEqual([[], undefined, undefined]);
-    expect(textOf('c-rabbitmq-config', 'rabbitmq.conf')).toContain('management.ssl.port = 15671');
+    expect([secrets(), jobUid('broker-user-revoke'), jobUid('app-credential-revoke')]).toEqual([
+      [],
+      undefined,
+      undefined,
+    ]);
+    expect(readSecretKey('c-rabbitmq-config', 'rabbitmq.conf')).toContain('management.ssl.port = 15671');
 
-    await write();
-    await ready();
+    await applySpec();
+    await waitForReady();
     expect(secrets()).toEqual(oldSecrets);
-    expect(all(Builtin.Event).map((event) => event['reason'])).not.toContain('SecretRegenerated');
+    expect(listObjects(Builtin.Event).map((event) => event['reason'])).not.toContain('SecretRegenerated');
   });
 
   it('keeps the Secret until the removal succeeds, and grants the credential again if it is enabled again', async () => {
     await startReady();
-    cloud.world.faults.begin('job-fail:c-nova-broker-user-revoke');
-    await write({});
-    await until(() => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.reason === 'JobFailed');
+    cloud.world.faults.inject('job-fail:c-nova-broker-user-revoke');
+    await applySpec({});
+    await waitFor(() => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.reason === 'JobFailed');
     expect(secrets()).toContain('c-nova-broker-user');
 
     operator.kill();
     const jobs = recordJobs();
-    await write();
-    cloud.world.faults.end();
+    await applySpec();
+    cloud.world.faults.clear();
     operator = await cloud.start();
-    await until(() => urlIn('c-nova-config', 'nova.conf').username.startsWith('nova_'));
-    await ready();
+    await waitFor(() => readTransportUrl('c-nova-config', 'nova.conf').username.startsWith('nova_'));
+    await waitForReady();
     expect(
       jobs
         .filter(({ name }) => name.startsWith('c-nova-broker-user'))
@@ -163,49 +177,49 @@ describe('disabling leastPrivilege', () => {
 
 it('a rotation waits for a broker that is away, so that no Pod starts with a user that nobody knows', async () => {
   await startReady();
-  const user = () => urlIn('c-nova-config', 'nova.conf').username;
+  const user = () => readTransportUrl('c-nova-config', 'nova.conf').username;
   const before = user();
-  cloud.world.faults.begin('image-missing:c-rabbitmq-server');
+  cloud.world.faults.inject('image-missing:c-rabbitmq-server');
   await cloud.admin.delete(Builtin.Pod, { namespace, name: 'c-rabbitmq-0' });
   await cloud.clock.advance(60_000);
-  expect(why()).toContain('RabbitMQ');
+  expect(novaReadyMessage()).toContain('RabbitMQ');
   await rotate('broker-user');
   await cloud.clock.advance(120_000);
   expect(user()).toBe(before);
-  cloud.world.faults.end();
-  await until(() => user() !== before);
-  await ready();
+  cloud.world.faults.clear();
+  await waitFor(() => user() !== before);
+  await waitForReady();
 });
 
 it('no Pod is replaced for another password of the user', async () => {
   await startReady();
-  const [before, made] = [pods(), run('endpoint-create')];
+  const [before, previousJob] = [novaPodUids(), jobUid('endpoint-create')];
   await rotate('service-password');
-  await until(() => run('endpoint-create') !== made);
-  await ready();
-  expect(pods()).toEqual(before);
+  await waitFor(() => jobUid('endpoint-create') !== previousJob);
+  await waitForReady();
+  expect(novaPodUids()).toEqual(before);
 });
 
 it('users are made again in a broker that has lost its volume', async () => {
   await startReady();
-  const before = run('broker-user-grant');
+  const before = jobUid('broker-user-grant');
   await cloud.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-c-rabbitmq-0' });
   await cloud.admin.delete(Builtin.Pod, { namespace, name: 'c-rabbitmq-0' });
-  await until(() => ![before, undefined].includes(run('broker-user-grant')));
-  await ready();
+  await waitFor(() => ![before, undefined].includes(jobUid('broker-user-grant')));
+  await waitForReady();
 });
 
 it('users go with a cloud whose data goes', async () => {
   await startReady({ leastPrivilege: true, deletionPolicy: 'Delete' });
   await cloud.admin.delete(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'c' });
-  await until(() => run('broker-user-remove') !== undefined);
-  await until(() => whole() === undefined && all(Builtin.Secret).length === 0);
+  await waitFor(() => jobUid('broker-user-remove') !== undefined);
+  await waitFor(() => controlPlane() === undefined && listObjects(Builtin.Secret).length === 0);
 });
 
 it('a service says so where its broker takes no users', async () => {
   await startReady({});
   const spec = cloud.cr('Neutron', 'c-neutron')?.['spec'] as object;
   await cloud.apply('Neutron', 'other', { ...spec, leastPrivilege: true });
-  const said = () => conditionOf(cloud.cr('Neutron', 'other'), 'Ready')?.message ?? '';
-  await until(() => said().includes('RabbitMQ/c-rabbitmq') && said().includes('leastPrivilege'));
+  const readyMessage = () => conditionOf(cloud.cr('Neutron', 'other'), 'Ready')?.message ?? '';
+  await waitFor(() => readyMessage().includes('RabbitMQ/c-rabbitmq') && readyMessage().includes('leastPrivilege'));
 });

@@ -1,16 +1,16 @@
 import { z } from 'zod';
 
-export const leastPrivilege = z
+export const leastPrivilegeField = z
   .boolean()
   .optional()
   .describe(
     'Whether services authenticate to Keystone with application credentials and to RabbitMQ with dedicated users. These credentials can be rotated without downtime. If false, services use their Keystone password and the RabbitMQ administrator account. Defaults to false.',
   );
 
-export interface Privileged {
+export interface LeastPrivilegeSpec {
   readonly leastPrivilege?: boolean | undefined;
 }
 
-export function hasLeastPrivilege(spec: unknown): boolean {
-  return (spec as Privileged | undefined)?.leastPrivilege === true;
+export function isLeastPrivilegeEnabled(spec: unknown): boolean {
+  return (spec as LeastPrivilegeSpec | undefined)?.leastPrivilege === true;
 }

@@ -1,24 +1,24 @@
 import { expect, it } from 'vitest';
-import { conditionOf, namespace, readyCloud, type TestCloud } from '../../../../test/support/cloud.ts';
+import { conditionOf, namespace, createReadyCluster, type TestCluster } from '../../../../test/support/cloud.ts';
 import { Annotation } from '../../engine/annotations.ts';
 import { mariadb } from '../../mariadb.ts';
 
 const hourMs = 3_600_000;
 
-async function startControlPlane(): Promise<TestCloud> {
-  const cloud = await readyCloud([['OpenStackControlPlane', 'cloud', { ovnNetwork: {} }]]);
+async function startControlPlane(): Promise<TestCluster> {
+  const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', { ovnNetwork: {} }]]);
   await cloud.start();
   await cloud.clock.advance(60_000);
   return cloud;
 }
 
-async function recordBackup(cloud: TestCloud, ageMs: number): Promise<void> {
+async function recordBackup(cloud: TestCluster, ageMs: number): Promise<void> {
   const annotations = { [Annotation.backedUpAt]: new Date(cloud.clock.now() - ageMs).toISOString() };
   await cloud.admin.mergePatch(mariadb.type, { namespace, name: 'cloud-mariadb' }, { metadata: { annotations } });
   await cloud.clock.advance(10_000);
 }
 
-const backedUp = (cloud: TestCloud) => conditionOf(cloud.cr('OpenStackControlPlane', 'cloud'), 'BackedUp');
+const backedUpCondition = (cloud: TestCluster) => conditionOf(cloud.cr('OpenStackControlPlane', 'cloud'), 'BackedUp');
 
 it.each([
   { ageHours: 1, status: 'True', reason: 'BackupRecorded' },
@@ -27,14 +27,14 @@ it.each([
 ])('the control plane reports $reason for a backup that is $ageHours hours old', async ({ ageHours, ...expected }) => {
   const cloud = await startControlPlane();
   await recordBackup(cloud, ageHours * hourMs);
-  expect(backedUp(cloud)).toMatchObject(expected);
+  expect(backedUpCondition(cloud)).toMatchObject(expected);
 });
 
 it('BackedUp expires without waiting for a resync, and does not affect Ready', async () => {
   const cloud = await startControlPlane();
   await recordBackup(cloud, 48 * hourMs - 20_000);
-  expect(backedUp(cloud)).toMatchObject({ status: 'True' });
+  expect(backedUpCondition(cloud)).toMatchObject({ status: 'True' });
   await cloud.clock.advance(20_000);
-  expect(backedUp(cloud)).toMatchObject({ status: 'False', reason: 'BackupExpired' });
+  expect(backedUpCondition(cloud)).toMatchObject({ status: 'False', reason: 'BackupExpired' });
   expect(conditionOf(cloud.cr('OpenStackControlPlane', 'cloud'), 'Ready')).toMatchObject({ status: 'True' });
 });

@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import { Annotation } from '../../engine/annotations.ts';
-import type { Told } from '../../engine/kind.ts';
-import type { Scope } from '../../engine/scope.ts';
+import type { ConditionInput } from '../../engine/kind.ts';
+import type { RenderContext } from '../../engine/scope.ts';
 
 /** The spec field that sets when the `BackedUp` condition expires. */
-export const backupMaxAgeHours = z
+export const backupMaxAgeHoursField = z
   .int()
   .min(1)
   .max(8760)
@@ -19,23 +19,27 @@ const hourMs = 3_600_000;
 const clockSkewMs = 10 * 60_000;
 
 /** Returns the `BackedUp` condition. The client that creates a backup records its time in an annotation. */
-export function backedUp({ cr, now, namespace }: Scope<{ readonly backupMaxAgeHours: number }>): Told {
+export function backedUpCondition({
+  cr,
+  now,
+  namespace,
+}: RenderContext<{ readonly backupMaxAgeHours: number }>): ConditionInput {
   const type = 'BackedUp';
-  const action = `Create a backup: kubectl openstack backup -n ${namespace} --file cloud.sql`;
+  const advice = `Create a backup: kubectl openstack backup -n ${namespace} --file cloud.sql`;
   const time = Date.parse(cr.metadata.annotations?.[Annotation.backedUpAt] ?? '');
   if (Number.isNaN(time)) {
-    return { type, status: 'Unknown', reason: 'NoBackupRecorded', message: `No backup is recorded. ${action}` };
+    return { type, status: 'Unknown', reason: 'NoBackupRecorded', message: `No backup is recorded. ${advice}` };
   }
   const latest = `The latest recorded backup is dated ${new Date(time).toISOString().slice(0, 16)}Z`;
   if (time > now + clockSkewMs) {
-    const message = `${latest}, which is in the future. Correct the clock of the machine that ran the backup command. ${action}`;
+    const message = `${latest}, which is in the future. Correct the clock of the machine that ran the backup command. ${advice}`;
     return { type, status: 'Unknown', reason: 'BackupTimeInvalid', message };
   }
   const expiresAt = time + cr.spec.backupMaxAgeHours * hourMs;
   if (now >= expiresAt) {
-    const message = `${latest}, more than ${cr.spec.backupMaxAgeHours} hours ago. ${action}`;
+    const message = `${latest}, more than ${cr.spec.backupMaxAgeHours} hours ago. ${advice}`;
     return { type, status: 'False', reason: 'BackupExpired', message };
   }
-  const wakeAt = Math.min(expiresAt, now + 24 * hourMs);
-  return { type, status: 'True', reason: 'BackupRecorded', message: `${latest}.`, wakeAt };
+  const requeueAt = Math.min(expiresAt, now + 24 * hourMs);
+  return { type, status: 'True', reason: 'BackupRecorded', message: `${latest}.`, requeueAt };
 }

@@ -1,39 +1,39 @@
-import type { Child, Files } from '../../engine/child.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { budget } from '../pods/budget.ts';
-import type { Mount, Program } from '../pods/pod-spec.ts';
-import { service } from '../pods/service.ts';
-import { forEach } from '../several.ts';
-import { memberCount } from './member-count.ts';
-import { transportOf, transportSecrets } from './transport.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import { podDisruptionBudget } from '../pods/budget.ts';
+import type { ContainerMount, ContainerOptions } from '../pods/pod-spec.ts';
+import { serviceResource } from '../pods/service.ts';
+import { resourcePerName } from '../several.ts';
+import { memberCountSecret } from './member-count.ts';
+import { transportSecretName, clusterMutualTlsSecrets } from './transport.ts';
 
 /** What a resource says of its cluster. */
-interface Brokers {
+interface RabbitmqClusterSpec {
   readonly replicas: number;
   readonly clusterEnabled: boolean;
 }
 
-export function isBrokerCluster(spec: Brokers): boolean {
+export function isRabbitmqClustered(spec: RabbitmqClusterSpec): boolean {
   return spec.clusterEnabled;
 }
 
-export const brokers = {
+export const rabbitmqStatefulSetOptions = {
   id: 'server',
   suffix: '',
-  replicas: (cr: Brokers) => cr.replicas,
-  leaving: 'by itself',
+  replicas: (cr: RabbitmqClusterSpec) => cr.replicas,
+  scaleDownMode: 'by itself',
 } as const;
 
-const distribution = 25672;
+const distributionPort = 25672;
 
 /** What has to be there before the first member: their certificate, and how many they are. */
-export const brokerSecrets: readonly Child<Brokers>[] = [
-  ...transportSecrets<Brokers>(isBrokerCluster),
-  memberCount<Brokers>({
+export const rabbitmqClusterSecrets: readonly ManagedResource<RabbitmqClusterSpec>[] = [
+  ...clusterMutualTlsSecrets<RabbitmqClusterSpec>(isRabbitmqClustered),
+  memberCountSecret<RabbitmqClusterSpec>({
     id: 'members',
-    of: brokers,
-    isCluster: isBrokerCluster,
-    alone: { reason: 'NotNeeded', message: 'RabbitMQ clustering is disabled' },
+    statefulSet: rabbitmqStatefulSetOptions,
+    isClustered: isRabbitmqClustered,
+    whenStandalone: { reason: 'NotNeeded', message: 'RabbitMQ clustering is disabled' },
   }),
 ];
 
@@ -41,19 +41,32 @@ export const brokerSecrets: readonly Child<Brokers>[] = [
  * A broker is called by the name of its Pod, which is in its data: so that one that was alone can stay what it is, each
  * member has a Service of that name, and no other name.
  */
-export const brokerNames: readonly Child<Brokers>[] = [
-  forEach<Brokers>({
+export const rabbitmqMemberResources: readonly ManagedResource<RabbitmqClusterSpec>[] = [
+  resourcePerName<RabbitmqClusterSpec>({
     id: 'member',
-    names: (cr) => (isBrokerCluster(cr) ? [...Array(Math.max(cr.replicas, 3)).keys()].map(String) : []),
-    child: (id, name) =>
-      service({ id, suffix: name, to: brokers.id, member: name, ports: { epmd: 4369, distribution }, headless: true }),
+    names: (cr) => (isRabbitmqClustered(cr) ? [...Array(Math.max(cr.replicas, 3)).keys()].map(String) : []),
+    resourceFor: (id, name) =>
+      serviceResource({
+        id,
+        suffix: name,
+        workloadId: rabbitmqStatefulSetOptions.id,
+        podIndex: name,
+        ports: { epmd: 4369, distribution: distributionPort },
+        headless: true,
+      }),
   }),
-  budget<Brokers>({ of: brokers.id, replicas: brokers.replicas, areMembers: true }),
+  podDisruptionBudget<RabbitmqClusterSpec>({
+    workloadId: rabbitmqStatefulSetOptions.id,
+    replicas: rabbitmqStatefulSetOptions.replicas,
+    isQuorumCluster: true,
+  }),
 ];
 
 /** The Pod of a member, besides what every broker has. */
-export function brokerMember(env: Program['env']): Pick<Program, 'command' | 'env' | 'preStop'> {
-  const encrypted = '-proto_dist inet_tls -ssl_dist_optfile /etc/rabbitmq/distribution.config';
+export function rabbitmqMemberContainer(
+  env: ContainerOptions['env'],
+): Pick<ContainerOptions, 'command' | 'env' | 'preStop'> {
+  const tlsArgs = '-proto_dist inet_tls -ssl_dist_optfile /etc/rabbitmq/distribution.config';
   const { RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: args } = env ?? {};
   return {
     command: ['bash', '/etc/rabbitmq/start.sh'],
@@ -62,21 +75,21 @@ export function brokerMember(env: Program['env']): Pick<Program, 'command' | 'en
     env: {
       ...env,
       // One that is cut off is given up after 15 s instead of a minute.
-      RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: `${String(args)} -kernel net_ticktime 15 ${encrypted}`,
-      RABBITMQ_CTL_ERL_ARGS: encrypted,
+      RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: `${String(args)} -kernel net_ticktime 15 ${tlsArgs}`,
+      RABBITMQ_CTL_ERL_ARGS: tlsArgs,
       RABBITMQ_CONFIG_FILE: '/tmp/rabbitmq.conf',
     },
   };
 }
 
-export function brokerMounts(scope: Scope<Brokers>): readonly Mount[] {
+export function rabbitmqMemberMounts(scope: RenderContext<RabbitmqClusterSpec>): readonly ContainerMount[] {
   return [
-    { at: '/etc/rabbitmq-members', secret: childName(scope, 'members') },
-    { at: '/etc/rabbitmq-transport', secret: transportOf(scope) },
+    { path: '/etc/rabbitmq-members', secret: managedResourceName(scope, 'members') },
+    { path: '/etc/rabbitmq-transport', secret: transportSecretName(scope) },
   ];
 }
 
-const cluster = `cluster_formation.peer_discovery_backend = classic_config
+const clusterConfig = `cluster_formation.peer_discovery_backend = classic_config
 cluster_partition_handling = pause_minority
 queue_leader_locator = balanced
 quorum_queue.continuous_membership_reconciliation.enabled = true
@@ -85,24 +98,24 @@ quorum_queue.continuous_membership_reconciliation.target_group_size = 3
 `;
 
 /** Files besides those of a single broker. `conf` is that one's configuration. */
-export function brokerFiles(): Files {
-  const at = '/etc/rabbitmq-transport';
-  const own = `{certfile, "${at}/tls.crt"}, {keyfile, "${at}/tls.key"}, {cacertfile, "${at}/ca.crt"}`;
+export function rabbitmqClusterFiles(): FileTemplates {
+  const directory = '/etc/rabbitmq-transport';
+  const certificateOptions = `{certfile, "${directory}/tls.crt"}, {keyfile, "${directory}/tls.key"}, {cacertfile, "${directory}/ca.crt"}`;
   // Before TLS 1.3 Erlang cannot read such a certificate; and all members have the same one, whatever they are called.
-  const both = `${own}, {versions, ['tlsv1.3']}, {verify, verify_peer}`;
+  const commonOptions = `${certificateOptions}, {versions, ['tlsv1.3']}, {verify, verify_peer}`;
   return {
-    'cluster.conf': [cluster],
+    'cluster.conf': [clusterConfig],
     'distribution.config': [
-      `[{server, [${both}, {fail_if_no_peer_cert, true}]}, {client, [${both}, {server_name_indication, disable}]}].\n`,
+      `[{server, [${commonOptions}, {fail_if_no_peer_cert, true}]}, {client, [${commonOptions}, {server_name_indication, disable}]}].\n`,
     ],
     'start.sh': [startScript],
   };
 }
 
-const joining = '/var/lib/rabbitmq/joining';
+const joiningMarkerPath = '/var/lib/rabbitmq/joining';
 
 /** For a probe. A new member listens before any queue is on it: if the next one were taken away then, queues would have no majority. */
-export const hasQueues = `if [ -e ${joining} ]; then echo 'This member is joining the cluster and replicating the quorum queues'; exit 1; fi\n`;
+export const queuesReplicatedProbeScript = `if [ -e ${joiningMarkerPath} ]; then echo 'This member is joining the cluster and replicating the quorum queues'; exit 1; fi\n`;
 
 /**
  * The list of members is read by those that have no data yet. One that has lost its volume is a stranger to the others by
@@ -115,7 +128,7 @@ name=\${HOSTNAME%-*} own=\${HOSTNAME##*-} data=/var/lib/rabbitmq/mnesia/rabbit@$
 count() { cat /etc/rabbitmq-members/count; }
 if [ -e $left ]; then rm -rf "$data" $left; fi
 until [ -d "$data" ] || [ "$own" -lt "$(count)" ]; do sleep 2; done
-[ -d "$data" ] || touch ${joining}
+[ -d "$data" ] || touch ${joiningMarkerPath}
 cat /etc/rabbitmq/rabbitmq.conf /etc/rabbitmq/cluster.conf >/tmp/rabbitmq.conf
 for ((i = 0; i < $(count); i++)); do
   echo "cluster_formation.classic_config.nodes.$((i + 1)) = rabbit@$name-$i" >>/tmp/rabbitmq.conf
@@ -139,11 +152,11 @@ all_run() { status && [ "$(nodes disk_nodes)" = "$(nodes running_nodes)" ]; }
   until (exec 3<>/dev/tcp/127.0.0.1/5672) 2>/dev/null; do sleep 2; done
   # Not for ever: a queue that has lost most of its copies takes no other.
   for _ in 1 2 3 4 5; do
-    [ -e ${joining} ] || break
+    [ -e ${joiningMarkerPath} ] || break
     if failed=$(rabbitmq-queues -s grow "rabbit@$HOSTNAME" all --errors-only) && [[ $failed != *error* ]]; then break; fi
     sleep 3
   done
-  rm -f ${joining}
+  rm -f ${joiningMarkerPath}
   known=
   until [ "$own" -ge "\${known:-5}" ] && all_run; do
     now=$(count)

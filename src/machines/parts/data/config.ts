@@ -1,120 +1,138 @@
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
-import type { Child, Files } from '../../engine/child.ts';
-import { isSameTerm } from '../../engine/ledger.ts';
-import { objectFor } from '../../engine/ownership.ts';
-import type { Scope, SecretView } from '../../engine/scope.ts';
-import { secretsIn, type SecretRef, type Text } from '../../engine/text.ts';
-import { applied, isLastApplied, type Unknown } from '../applied.ts';
-import { restored } from '../restored.ts';
-import { apiCertificateOf } from '../tls/served.ts';
-import { authorityFiles, isAuthorityFile } from './encryption.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/child.ts';
+import { isSameInputValue } from '../../engine/ledger.ts';
+import { buildManagedObject } from '../../engine/ownership.ts';
+import type { RenderContext, CachedSecret } from '../../engine/scope.ts';
+import { listSecretRefs, type SecretValueRef, type SecretTemplate } from '../../engine/text.ts';
+import { serverSideAppliedResource, isLastApplied, type UndeterminedState } from '../applied.ts';
+import { removeForeignFields } from '../restored.ts';
+import { apiCertificateSecretName } from '../tls/served.ts';
+import { trustedCAFiles, isCAFileName } from './encryption.ts';
 import { secretDigest } from './secret.ts';
 
 /**
  * A Secret with configuration files, some with passwords in them. It is rendered when it is written; what it is made
  * of is remembered as a digest, so that a changed password renders it again.
  */
-export function configFiles<Spec>(part: {
+export function configSecret<Spec>(options: {
   readonly id: string;
-  readonly files: (scope: Scope<Spec>) => Files;
+  readonly files: (scope: RenderContext<Spec>) => FileTemplates;
   /** What else has to be known before. */
-  readonly unless?: (scope: Scope<Spec>) => Unknown | undefined;
-}): Child<Spec> {
-  return applied<Spec>({
-    id: part.id,
+  readonly blocker?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+}): ManagedResource<Spec> {
+  return serverSideAppliedResource<Spec>({
+    id: options.id,
     type: Builtin.Secret,
-    want: (scope, self) => {
-      const unless = part.unless?.(scope);
-      if (unless !== undefined) return unless;
-      const { made: files } = renderingOf(scope, part.files);
-      const refs = Object.values(files).flatMap(secretsIn);
+    desired: (scope, self) => {
+      const blocked = options.blocker?.(scope);
+      if (blocked !== undefined) return blocked;
+      const { files } = getCachedConfig(scope, options.files);
+      const refs = Object.values(files).flatMap(listSecretRefs);
       const missing = refs.find((ref) => secretDigest(scope, ref) === undefined || isDamagedPem(scope, ref));
       if (missing !== undefined) {
-        const by = { kind: 'Secret', name: missing.secret };
-        const message = `${self.type.kind}/${self.nameIn(scope)} is waiting for a valid key '${missing.key}' in Secret/${missing.secret}`;
-        return { blocked: { reason: 'SecretNotReady', message, by } };
+        const involvedObject = { kind: 'Secret', name: missing.secret };
+        const message = `${self.type.kind}/${self.name(scope)} is waiting for a valid key '${missing.key}' in Secret/${missing.secret}`;
+        return { blocked: { reason: 'SecretNotReady', message, involvedObject } };
       }
       return {
-        object: { ...objectFor(scope, self, self.id), type: 'Opaque' },
+        object: { ...buildManagedObject(scope, self, self.id), type: 'Opaque' },
         files,
-        reads: Object.fromEntries(refs.map((ref) => [`${ref.secret}/${ref.key}`, secretDigest(scope, ref) ?? ''])),
-        source: sourceOf(scope, part.files),
+        secretDigests: Object.fromEntries(
+          refs.map((ref) => [`${ref.secret}/${ref.key}`, secretDigest(scope, ref) ?? '']),
+        ),
+        contentDigest: configSourceDigest(scope, options.files),
       };
     },
-    judge: (scope, live, { object, files = {} }) => {
+    assessHealth: (scope, live, { object, files = {} }) => {
       const name = live.metadata.name;
-      const written = live.metadata.annotations?.[Annotation.content];
-      const [own, more] = [true, false].map((isOwn) =>
-        Object.entries((live as SecretView).digests).filter(([key]) => key in files === isOwn),
+      const recordedDigest = live.metadata.annotations?.[Annotation.content];
+      const [expectedEntries, extraEntries] = [true, false].map((isExpected) =>
+        Object.entries((live as CachedSecret).digests).filter(([key]) => key in files === isExpected),
       ) as [[string, string][], [string, string][]];
-      const found = contentDigest(scope, { digests: Object.fromEntries(own) });
+      const liveDigest = secretContentDigest(scope, { digests: Object.fromEntries(expectedEntries) });
       const message = `Secret/${name} contains the configuration files`;
-      const as = isSameTerm(written, found)
+      const drift = isSameInputValue(recordedDigest, liveDigest)
         ? {}
-        : { differs: 'restoring the configuration files, which another client modified' };
+        : { hiddenDrift: 'restoring the configuration files, which another client modified' };
       const additions = {
-        found: more.map(([key]) => `the key '${key}' was added`),
-        fields: more.map(([key]) => `data.${key}`),
-        patch: { data: Object.fromEntries(more.map(([key]) => [key, null])) },
+        descriptions: extraEntries.map(([key]) => `the key '${key}' was added`),
+        fields: extraEntries.map(([key]) => `data.${key}`),
+        patch: { data: Object.fromEntries(extraEntries.map(([key]) => [key, null])) },
       };
-      const isOurs = more.length === 0 || !isLastApplied(live, { object });
-      const restoration = isOurs ? {} : restored(scope, Builtin.Secret, live, additions);
-      return { is: 'ready', settled: true, reason: 'Rendered', message, ...as, ...restoration };
+      const needsNoRepair = extraEntries.length === 0 || !isLastApplied(live, { object });
+      const repair = needsNoRepair ? {} : removeForeignFields(scope, Builtin.Secret, live, additions);
+      return { health: 'ready', completed: true, reason: 'Rendered', message, ...drift, ...repair };
     },
   });
 }
 
 /** The owner of a damaged certificate reissues it. Until then the configuration keeps its copy. */
-function isDamagedPem<Spec>({ lookup, namespace }: Scope<Spec>, { secret, key, as }: SecretRef): boolean {
-  const source = lookup.get(Builtin.Secret, { namespace, name: secret }) as SecretView | undefined;
-  return as === 'pem' && source?.unfit?.includes(key) === true;
+function isDamagedPem<Spec>(
+  { lookup, namespace }: RenderContext<Spec>,
+  { secret, key, encoding }: SecretValueRef,
+): boolean {
+  const source = lookup.get(Builtin.Secret, { namespace, name: secret }) as CachedSecret | undefined;
+  return encoding === 'pem' && source?.invalidKeys?.includes(key) === true;
 }
 
 /** What the files (or those of them that are named, and what all read) are made of, as one digest; changes exactly when a file or a password in it does. */
-export function sourceOf<Spec>(
-  scope: Scope<Spec>,
-  files: (scope: Scope<Spec>) => Files,
+export function configSourceDigest<Spec>(
+  scope: RenderContext<Spec>,
+  buildFiles: (scope: RenderContext<Spec>) => FileTemplates,
   ...names: readonly string[]
 ): string {
-  const { made, sources } = renderingOf(scope, files);
-  const of = names.join('/');
-  let source = sources.get(of);
+  const { files, sourceDigests } = getCachedConfig(scope, buildFiles);
+  const cacheKey = names.join('/');
+  let source = sourceDigests.get(cacheKey);
   if (source === undefined) {
-    const isRead = (name: string): boolean => names.length === 0 || names.includes(name) || isAuthorityFile(name);
-    const read = Object.entries(made).filter(([name]) => isRead(name));
-    const digested = (part: Text[number]): unknown =>
-      typeof part === 'string' ? part : [part.secret, part.key, part.as, secretDigest(scope, part)];
+    const isIncluded = (name: string): boolean => names.length === 0 || names.includes(name) || isCAFileName(name);
+    const includedFiles = Object.entries(files).filter(([name]) => isIncluded(name));
+    const withDigest = (segment: SecretTemplate[number]): unknown =>
+      typeof segment === 'string'
+        ? segment
+        : [segment.secret, segment.key, segment.encoding, secretDigest(scope, segment)];
     const { tls } = scope.cr.spec as { tls?: { mode?: string } };
     // Programs keep the catalog that they were given, and uwsgi its certificate: with others they are started anew, Pod by Pod.
-    const serves = read.some(([name]) => name.endsWith('uwsgi.ini'));
-    const certificate = { secret: apiCertificateOf(scope), key: 'tls.crt' };
-    const more = tls?.mode === undefined ? [] : [tls.mode, serves && secretDigest(scope, certificate)];
-    source = scope.digest(JSON.stringify([...read.map(([name, text]) => [name, text.map(digested)]), ...more]));
-    sources.set(of, source);
+    const servesApi = includedFiles.some(([name]) => name.endsWith('uwsgi.ini'));
+    const certificate = { secret: apiCertificateSecretName(scope), key: 'tls.crt' };
+    const tlsInputs = tls?.mode === undefined ? [] : [tls.mode, servesApi && secretDigest(scope, certificate)];
+    source = scope.digest(
+      JSON.stringify([...includedFiles.map(([name, text]) => [name, text.map(withDigest)]), ...tlsInputs]),
+    );
+    sourceDigests.set(cacheKey, source);
   }
   return source;
 }
 
-interface Rendering {
-  readonly made: Files;
+interface CachedConfig {
+  readonly files: FileTemplates;
   /** Names of files → the digest of what those are made of. */
-  readonly sources: Map<string, string>;
+  readonly sourceDigests: Map<string, string>;
 }
 
-const renderings = new WeakMap<object, Map<unknown, Rendering>>();
+const configCache = new WeakMap<object, Map<unknown, CachedConfig>>();
 
 /** The files as they are in this scope, with whom their readers trust; made once: every workload of a kind asks for them. */
-function renderingOf<Spec>(scope: Scope<Spec>, files: (scope: Scope<Spec>) => Files): Rendering {
-  const known = renderings.get(scope) ?? new Map<unknown, Rendering>();
-  renderings.set(scope, known);
-  let rendering = known.get(files);
-  if (rendering === undefined)
-    known.set(files, (rendering = { made: { ...files(scope), ...authorityFiles(scope) }, sources: new Map() }));
-  return rendering;
+function getCachedConfig<Spec>(
+  scope: RenderContext<Spec>,
+  buildFiles: (scope: RenderContext<Spec>) => FileTemplates,
+): CachedConfig {
+  const entries = configCache.get(scope) ?? new Map<unknown, CachedConfig>();
+  configCache.set(scope, entries);
+  let config = entries.get(buildFiles);
+  if (config === undefined)
+    entries.set(
+      buildFiles,
+      (config = { files: { ...buildFiles(scope), ...trustedCAFiles(scope) }, sourceDigests: new Map() }),
+    );
+  return config;
 }
 
 /** The digest of a Secret's data as the cache sees it; the effect that writes it computes the same. */
-export function contentDigest(scope: { digest: (text: string) => string }, view: Pick<SecretView, 'digests'>): string {
+export function secretContentDigest(
+  scope: { digest: (text: string) => string },
+  view: Pick<CachedSecret, 'digests'>,
+): string {
   return scope.digest(JSON.stringify(Object.entries(view.digests).sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))));
 }

@@ -1,25 +1,25 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { Child, Finding, Note } from '../../engine/child.ts';
-import type { Scope } from '../../engine/scope.ts';
-import type { Unknown } from '../applied.ts';
-import { currentSize, liveReplicas } from '../pods/members.ts';
-import { isReady, podsOf } from '../pods/pods.ts';
-import { claimsNeeded, clusterIn, type Membered } from '../pods/stateful-set.ts';
-import { claimsOf, identified, volumesOf } from './volume.ts';
+import type { ManagedResource, Observation, EventSpec } from '../../engine/child.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import type { UndeterminedState } from '../applied.ts';
+import { currentClusterSize, liveReplicas } from '../pods/members.ts';
+import { isPodReady, listComponentPods } from '../pods/pods.ts';
+import { requiredClaimCount, getQuorumClusterState, type QuorumClusterOptions } from '../pods/stateful-set.ts';
+import { listStatefulSetClaims, verifyVolumeDataID, perReplicaVolumes } from './volume.ts';
 
-type Copies<Spec> = Parameters<typeof volumesOf<Spec>>[0] & {
+type ReplicatedVolumeOptions<Spec> = Parameters<typeof perReplicaVolumes<Spec>>[0] & {
   /** The StatefulSet of the members. */
-  readonly set: Membered<Spec>;
+  readonly statefulSet: QuorumClusterOptions<Spec>;
   /** Where all are gone, somebody makes what was on them again: nobody is asked. */
-  readonly madeAgain?: true;
+  readonly isRebuildable?: true;
 };
 
 /** The PVCs of a cluster's members, including those that a scale-down has not removed yet. */
-export function memberVolumes<Spec>(part: Copies<Spec>): Child<Spec> {
-  return volumesOf(part, (scope) => {
-    const cluster = clusterIn(scope, part.set);
+export function clusterMemberVolumes<Spec>(options: ReplicatedVolumeOptions<Spec>): ManagedResource<Spec> {
+  return perReplicaVolumes(options, (scope) => {
+    const cluster = getQuorumClusterState(scope, options.statefulSet);
     // Stopping a cluster releases its terminating PVCs, so they are observed until the StatefulSet is scaled to 0.
-    return claimsNeeded(cluster) || liveReplicas(cluster);
+    return requiredClaimCount(cluster) || liveReplicas(cluster);
   });
 }
 
@@ -27,128 +27,165 @@ export function memberVolumes<Spec>(part: Copies<Spec>): Child<Spec> {
  * The volumes of members that each have all the data: what one loses it gets from the others, and nobody is asked. The
  * identity of the data is that of the first volume it was on, for as long as any of those that had it is there.
  */
-export function copiesOf<Spec>(part: Copies<Spec>): Child<Spec> {
-  const volumes = memberVolumes(part);
+export function replicatedVolumes<Spec>(options: ReplicatedVolumeOptions<Spec>): ManagedResource<Spec> {
+  const volumes = clusterMemberVolumes(options);
   return {
     ...volumes,
-    members: (scope) =>
-      isLostWhileStopped(scope, part)
-        ? [{ ...volumes, id: `${part.id}-0`, look: (inner) => lostWhileStopped(inner, volumes) }]
-        : (volumes.members?.(scope) ?? []).map((one) => ({ ...one, look: (inner) => look(inner, part, one) })),
+    instances: (scope) =>
+      isLostWhileStopped(scope, options)
+        ? [
+            {
+              ...volumes,
+              id: `${options.id}-0`,
+              observe: (memberScope) => observeLostWhileStopped(memberScope, volumes),
+            },
+          ]
+        : (volumes.instances?.(scope) ?? []).map((volume) => ({
+            ...volume,
+            observe: (memberScope) => observeMemberVolume(memberScope, options, volume),
+          })),
   };
 }
 
 /** A stopped cluster needs no PVC, so its PVCs are not checked individually. */
-function isLostWhileStopped<Spec>(scope: Scope<Spec>, part: Copies<Spec>): boolean {
-  const cluster = clusterIn(scope, part.set);
-  const isStopped = cluster.wanted === 0 && liveReplicas(cluster) === 0;
-  const isInUse = scope.cr.metadata.deletionTimestamp === undefined && scope.record.dataID !== undefined;
-  return part.madeAgain !== true && isStopped && isInUse && cluster.claims() === 0;
+function isLostWhileStopped<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
+  const cluster = getQuorumClusterState(scope, options.statefulSet);
+  const isStopped = cluster.desired === 0 && liveReplicas(cluster) === 0;
+  const isInUse = scope.cr.metadata.deletionTimestamp === undefined && scope.checkpoint.dataID !== undefined;
+  return options.isRebuildable !== true && isStopped && isInUse && cluster.claims() === 0;
 }
 
-function lostWhileStopped<Spec>(scope: Scope<Spec>, volumes: Child<Spec>): Finding {
+function observeLostWhileStopped<Spec>(scope: RenderContext<Spec>, volumes: ManagedResource<Spec>): Observation {
   const message = `${scope.kind}/${scope.name} is stopped and all of its PVCs were deleted. Restore the PVCs, or increase the number of replicas and then restore a backup`;
-  const by = { kind: 'PersistentVolumeClaim', name: volumes.nameIn(scope) };
-  return { is: 'failed', settled: true, stalled: true, reason: 'VolumeLost', message, by };
+  const involvedObject = { kind: 'PersistentVolumeClaim', name: volumes.name(scope) };
+  return { health: 'failed', completed: true, stalled: true, reason: 'VolumeLost', message, involvedObject };
 }
 
 /** Why a single server is not begun on the data of a cluster, which a resource of this name was; `by`: the field that says so. */
-export function unlessOfCluster<Spec>(
-  scope: Scope<Spec>,
-  part: Pick<Copies<Spec>, 'id' | 'of'>,
-  by: string,
-): Unknown | undefined {
+export function rejectStandaloneOnClusterData<Spec>(
+  scope: RenderContext<Spec>,
+  options: Pick<ReplicatedVolumeOptions<Spec>, 'id' | 'statefulSetName'>,
+  clusterField: string,
+): UndeterminedState | undefined {
   // Without a checkpoint, the PVCs of the other members identify a cluster.
-  const hasOtherClaims = claimsOf(scope, part.of(scope)).length > 1;
-  if (scope.record.volumes[`${part.id}-0`] === undefined && !hasOtherClaims) return undefined;
-  const message = `${scope.kind}/${scope.name} has volumes that were written by a cluster, and a standalone server cannot use them. Set spec.${by}`;
-  const who = { kind: scope.kind, name: scope.name };
-  return { unknown: { stalled: true, reason: 'ClusteringRequired', message, by: who } };
+  const hasOtherClaims = listStatefulSetClaims(scope, options.statefulSetName(scope)).length > 1;
+  if (scope.checkpoint.volumes[`${options.id}-0`] === undefined && !hasOtherClaims) return undefined;
+  const message = `${scope.kind}/${scope.name} has volumes that were written by a cluster, and a standalone server cannot use them. Set spec.${clusterField}`;
+  const involvedObject = { kind: scope.kind, name: scope.name };
+  return { unknown: { stalled: true, reason: 'ClusteringRequired', message, involvedObject } };
 }
 
 /** Of what is there now; undefined while nothing is. */
-export function identityOfCopies<Spec>(scope: Scope<Spec>, part: Copies<Spec>): string | undefined {
-  const recorded = recordedOf(scope, part);
-  return hasAnyKnown(scope, part) ? recorded : (uidAt(scope, part, 0) ?? recorded);
+export function getReplicatedDataID<Spec>(
+  scope: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+): string | undefined {
+  const recorded = getRecordedDataID(scope, options);
+  return hasRecordedVolume(scope, options) ? recorded : (getClaimUid(scope, options, 0) ?? recorded);
 }
 
-function recordedOf<Spec>({ record }: Scope<Spec>, part: Copies<Spec>): string | undefined {
-  return part.madeAgain === true ? record.volumes[part.id] : record.dataID;
+function getRecordedDataID<Spec>(
+  { checkpoint }: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+): string | undefined {
+  return options.isRebuildable === true ? checkpoint.volumes[options.id] : checkpoint.dataID;
 }
 
-function look<Spec>(scope: Scope<Spec>, part: Copies<Spec>, one: Child<Spec>): Finding {
-  const found = one.look(scope);
-  const cluster = clusterIn(scope, part.set);
+function observeMemberVolume<Spec>(
+  scope: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+  volume: ManagedResource<Spec>,
+): Observation {
+  const observation = volume.observe(scope);
+  const cluster = getQuorumClusterState(scope, options.statefulSet);
   // The volume of a removed member is out of date, so it no longer counts as a copy of the data.
-  if (liveReplicas(cluster) > 0 && ordinalOf(part, one.id) >= currentSize(cluster) && one.id in scope.record.volumes)
-    return { ...found, learned: { volumes: { [one.id]: undefined } } };
-  if (found.reason === 'VolumeTerminating' && hasSurvivingCopy(scope, part)) {
-    const message = `PersistentVolumeClaim/${one.nameIn(scope)} is being deleted. The cluster member that uses this PVC keeps running until its Pod is deleted. The replacement Pod copies the data from the other members`;
-    return { is: 'ready', settled: true, reason: 'Bound', message, by: found.by };
+  if (
+    liveReplicas(cluster) > 0 &&
+    ordinalOf(options, volume.id) >= currentClusterSize(cluster) &&
+    volume.id in scope.checkpoint.volumes
+  )
+    return { ...observation, checkpointPatch: { volumes: { [volume.id]: undefined } } };
+  if (observation.reason === 'VolumeTerminating' && hasSurvivingCopy(scope, options)) {
+    const message = `PersistentVolumeClaim/${volume.name(scope)} is being deleted. The cluster member that uses this PVC keeps running until its Pod is deleted. The replacement Pod copies the data from the other members`;
+    return { health: 'ready', completed: true, reason: 'Bound', message, involvedObject: observation.involvedObject };
   }
-  const uid = found.learned?.volumes?.[one.id];
-  if (uid === undefined) return found;
-  const { notes: _, ...rest }: Finding = found;
-  const isFirst = one.id === `${part.id}-0`;
-  const at = `PersistentVolumeClaim/${one.nameIn(scope)}`;
-  const isThere = hasAnyKnown(scope, part);
-  const recorded = recordedOf(scope, part);
-  const identity = isThere ? (recorded ?? uid) : uid;
-  const judged: Finding = !isFirst
+  const uid = observation.checkpointPatch?.volumes?.[volume.id];
+  if (uid === undefined) return observation;
+  const { events: _, ...rest }: Observation = observation;
+  const isFirst = volume.id === `${options.id}-0`;
+  const claimLabel = `PersistentVolumeClaim/${volume.name(scope)}`;
+  const hasKnownData = hasRecordedVolume(scope, options);
+  const recorded = getRecordedDataID(scope, options);
+  const dataID = hasKnownData ? (recorded ?? uid) : uid;
+  const result: Observation = !isFirst
     ? rest
-    : part.madeAgain === true
-      ? { ...rest, learned: { volumes: { [one.id]: uid, [part.id]: identity } } }
-      : identified(scope, rest, { at, uid: identity, by: found.by });
-  const before = scope.record.volumes[one.id];
+    : options.isRebuildable === true
+      ? { ...rest, checkpointPatch: { volumes: { [volume.id]: uid, [options.id]: dataID } } }
+      : verifyVolumeDataID(scope, rest, { claimLabel, uid: dataID, involvedObject: observation.involvedObject });
+  const recordedUid = scope.checkpoint.volumes[volume.id];
   // A volume that is older than the checkpoint can hold data, even if its member is not ready.
   const isAdopted = recorded === undefined && (isFirst || cluster.recorded === undefined);
-  if (before === uid || judged.is === 'failed' || isAdopted) return judged;
+  if (recordedUid === uid || result.health === 'failed' || isAdopted) return result;
   // It counts as one that has the data once its member answers: before that there is nothing on it, or half a copy.
-  const { [one.id]: _1, ...volumes } = judged.learned?.volumes ?? {};
-  const notes = [
-    ...(judged.notes ?? []),
-    ...(isThere && before !== undefined ? staleCopyWarning(scope, part, at) : []),
+  const { [volume.id]: _1, ...volumes } = result.checkpointPatch?.volumes ?? {};
+  const events = [
+    ...(result.events ?? []),
+    ...(hasKnownData && recordedUid !== undefined ? staleCopyWarning(scope, options, claimLabel) : []),
   ];
   // mutation-site: loss-of-all-volumes-ignored
-  if (!isThere || !hasAnswered(scope, part, one)) return { ...judged, notes, learned: { ...judged.learned, volumes } };
-  if (before === undefined) return judged;
-  const message = `${at} is a new volume (${uid}). The cluster member that uses this volume copies the data from the other members`;
-  return { ...judged, notes: [...(judged.notes ?? []), { type: 'Normal', reason: 'VolumeReplaced', message }] };
+  if (!hasKnownData || !isMemberReady(scope, options, volume))
+    return { ...result, events, checkpointPatch: { ...result.checkpointPatch, volumes } };
+  if (recordedUid === undefined) return result;
+  const message = `${claimLabel} is a new volume (${uid}). The cluster member that uses this volume copies the data from the other members`;
+  return { ...result, events: [...(result.events ?? []), { type: 'Normal', reason: 'VolumeReplaced', message }] };
 }
 
 /** A ready member has every write. Without one, the lost volume may have held the only copy of the latest writes. */
-function staleCopyWarning<Spec>(scope: Scope<Spec>, part: Copies<Spec>, claim: string): Note[] {
-  if (part.madeAgain === true || podsOf(scope, part.component).some(isReady)) return [];
+function staleCopyWarning<Spec>(
+  scope: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+  claim: string,
+): EventSpec[] {
+  if (options.isRebuildable === true || listComponentPods(scope, options.component).some(isPodReady)) return [];
   const message = `${claim} was replaced while no cluster member was ready. The cluster restarts from the remaining volumes, which may lack recent writes. Check the data. If your latest backup is more recent than the data, restore the backup`;
   return [{ type: 'Warning', reason: 'DataMayBeOutdated', message }];
 }
 
-function hasAnswered<Spec>(scope: Scope<Spec>, part: Copies<Spec>, one: Child<Spec>): boolean {
-  const name = one.nameIn(scope).slice('data-'.length);
-  return podsOf(scope, part.component).some((pod) => pod.metadata.name === name && isReady(pod));
+function isMemberReady<Spec>(
+  scope: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+  volume: ManagedResource<Spec>,
+): boolean {
+  const name = volume.name(scope).slice('data-'.length);
+  return listComponentPods(scope, options.component).some((pod) => pod.metadata.name === name && isPodReady(pod));
 }
 
 /** One of those that had the data is there. */
-function hasAnyKnown<Spec>(scope: Scope<Spec>, part: Copies<Spec>): boolean {
-  const { volumes } = scope.record;
-  const known = Object.entries(volumes).filter(([id]) => id.startsWith(`${part.id}-`));
-  const uids = known.map(([id, uid]) => [uidAt(scope, part, ordinalOf(part, id)), uid]);
+function hasRecordedVolume<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
+  const { volumes } = scope.checkpoint;
+  const known = Object.entries(volumes).filter(([id]) => id.startsWith(`${options.id}-`));
+  const uids = known.map(([id, uid]) => [getClaimUid(scope, options, ordinalOf(options, id)), uid]);
   return (
-    uids.some(([live, uid]) => live !== undefined && live === uid) || uidAt(scope, part, 0) === recordedOf(scope, part)
+    uids.some(([live, uid]) => live !== undefined && live === uid) ||
+    getClaimUid(scope, options, 0) === getRecordedDataID(scope, options)
   );
 }
 
 /** Returns true if a PVC that holds the data is not being deleted. */
-function hasSurvivingCopy<Spec>(scope: Scope<Spec>, part: Copies<Spec>): boolean {
-  const { claims, holdsData } = clusterIn(scope, part.set);
+function hasSurvivingCopy<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
+  const { claims, holdsData } = getQuorumClusterState(scope, options.statefulSet);
   return Array.from({ length: claims() }, (_, ordinal) => holdsData(ordinal)).includes(true);
 }
 
-function ordinalOf<Spec>(part: Copies<Spec>, id: string): number {
-  return Number(id.slice(part.id.length + 1));
+function ordinalOf<Spec>(options: ReplicatedVolumeOptions<Spec>, id: string): number {
+  return Number(id.slice(options.id.length + 1));
 }
 
-function uidAt<Spec>(scope: Scope<Spec>, part: Copies<Spec>, ordinal: number): string | undefined {
-  const name = `data-${part.of(scope)}-${ordinal}`;
+function getClaimUid<Spec>(
+  scope: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+  ordinal: number,
+): string | undefined {
+  const name = `data-${options.statefulSetName(scope)}-${ordinal}`;
   return scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name })?.metadata.uid;
 }

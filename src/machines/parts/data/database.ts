@@ -1,28 +1,28 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { Child, Files } from '../../engine/child.ts';
-import { isOutlived, outlive, type Lesson } from '../../engine/ledger.ts';
-import { hasOwn } from '../../engine/ownership.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import type { Ini, SecretRef, Text } from '../../engine/text.ts';
-import { job, jobOf, type Blocked } from '../pods/job.ts';
-import { imageOfPeer, type Mount, type Program } from '../pods/pod-spec.ts';
-import { timeOutsFor } from '../time-outs.ts';
-import { skipped } from './clean-up.ts';
-import { authorityPath, authorityPaths } from './encryption.ts';
-import { beforeRestoreEntry, releaseBeforeRestore, releaseOn } from './releases.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/child.ts';
+import { isInvalidatedForNewData, invalidateForNewData, type CheckpointPatch } from '../../engine/ledger.ts';
+import { ownedObjectExists } from '../../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import type { IniSections, SecretValueRef, SecretTemplate } from '../../engine/text.ts';
+import { jobResource, getLiveJob, type BlockedResult } from '../pods/job.ts';
+import { dependencyImage, type ContainerMount, type ContainerOptions } from '../pods/pod-spec.ts';
+import { clusterClientTimeouts } from '../time-outs.ts';
+import { observeSkippedCleanup } from './clean-up.ts';
+import { caFilePath, caFilesByMountPath } from './encryption.ts';
+import { releaseBeforeRestoreKey, releaseBeforeRestore, schemaRelease } from './releases.ts';
 import { secretDigest } from './secret.ts';
 
-const mysqlUser = 42434;
+const mysqlUid = 42434;
 
 /** Where a resource keeps its database: names and the reference to its password. */
-export interface Database {
+export interface ServiceDatabase {
   readonly host: string;
   readonly user: string;
   readonly names: readonly string[];
-  readonly password: (as: SecretRef['as']) => SecretRef;
+  readonly password: (as: SecretValueRef['encoding']) => SecretValueRef;
   /** Whether the server speaks TLS. */
   /** Options by which its clients give up. */
-  readonly timeOuts?: Ini[string];
+  readonly timeouts?: IniSections[string];
 }
 
 export interface DatabaseSpec {
@@ -33,92 +33,95 @@ export interface DatabaseSpec {
  * The database of a resource. One named like its service gets the plain names (`nova`, `nova_api`), any other
  * `<name with _>__<plain name>`: clouds that share a MariaDB never meet.
  */
-export function databaseOf<Spec extends DatabaseSpec>(scope: Scope<Spec>, plain: readonly string[] = []): Database {
+export function getServiceDatabase<Spec extends DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  baseNames: readonly string[] = [],
+): ServiceDatabase {
   const service = scope.kind.toLowerCase();
-  const names = plain.length === 0 ? [service] : plain;
-  const own = scope.name === service;
+  const names = baseNames.length === 0 ? [service] : baseNames;
+  const usesBaseNames = scope.name === service;
   const prefix = scope.name.replaceAll('-', '_');
-  const given = scope.cr.spec.database.secretName;
+  const userSecretName = scope.cr.spec.database.secretName;
   return {
-    host: `${scope.peer('database').name}.${scope.namespace}.svc`,
-    user: own ? service : `${prefix}__${service}`,
-    names: own ? names : names.map((name) => `${prefix}__${name}`),
+    host: `${scope.dependency('database').name}.${scope.namespace}.svc`,
+    user: usesBaseNames ? service : `${prefix}__${service}`,
+    names: usesBaseNames ? names : names.map((name) => `${prefix}__${name}`),
     password: (as) =>
-      given === undefined
-        ? { secret: childName(scope, 'db-password'), key: 'password', as }
-        : { secret: given, key: 'password', whose: 'user', as },
-    timeOuts: timeOutsFor(scope, 'database'),
+      userSecretName === undefined
+        ? { secret: managedResourceName(scope, 'db-password'), key: 'password', encoding: as }
+        : { secret: userSecretName, key: 'password', providedBy: 'user', encoding: as },
+    timeouts: clusterClientTimeouts(scope, 'database'),
   };
 }
 
 /** `mysql+pymysql://user:password@host:3306/name?ssl_ca=…`, for oslo.db. */
-export function connection(database: Database, name = database.names[0] ?? ''): Text {
-  const trust = `?ssl_ca=${authorityPath('database')}`;
-  return [`mysql+pymysql://${database.user}:`, database.password('url'), `@${database.host}:3306/${name}${trust}`];
+export function databaseConnectionUrl(database: ServiceDatabase, name = database.names[0] ?? ''): SecretTemplate {
+  const tlsQuery = `?ssl_ca=${caFilePath('database')}`;
+  return [`mysql+pymysql://${database.user}:`, database.password('url'), `@${database.host}:3306/${name}${tlsQuery}`];
 }
 
 /**
  * The identity of the data that this resource's records are about: the UID of MariaDB's volume claim. While MariaDB
  * does not say, it is the recorded one: unknown is no change.
  */
-export function identityOf<Spec>(scope: Scope<Spec>): string | undefined {
-  return reportedBy(scope).dataID ?? scope.record.dataID;
+export function getDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | undefined {
+  return getDatabaseServerStatus(scope).dataID ?? scope.checkpoint.dataID;
 }
 
-interface Reported {
+interface DatabaseServerStatus {
   readonly dataID?: string;
   readonly acceptedData?: string;
 }
 
-function reportedBy<Spec>(scope: Scope<Spec>): Reported {
-  return (scope.peer('database').object?.['status'] ?? {}) as Reported;
+function getDatabaseServerStatus<Spec>(scope: RenderContext<Spec>): DatabaseServerStatus {
+  return (scope.dependency('database').object?.['status'] ?? {}) as DatabaseServerStatus;
 }
 
 /** Why nothing may be run on this database; its identity otherwise. */
-export function trustedIdentity<Spec>(scope: Scope<Spec>): string | Blocked {
-  const peer = scope.peer('database');
-  const by = { kind: peer.kind, name: peer.name };
-  const now = identityOf(scope);
-  if (now === undefined) {
+export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string | BlockedResult {
+  const server = scope.dependency('database');
+  const involvedObject = { kind: server.kind, name: server.name };
+  const currentID = getDatabaseDataID(scope);
+  if (currentID === undefined) {
     return {
       blocked: {
         reason: 'DependencyNotReady',
-        message: `${peer.kind}/${peer.name} has not reported its data volume yet`,
-        by,
+        message: `${server.kind}/${server.name} has not reported its data volume yet`,
+        involvedObject,
       },
     };
   }
-  const { dataID } = scope.record;
-  if (dataID !== undefined && dataID !== now) {
+  const { dataID } = scope.checkpoint;
+  if (dataID !== undefined && dataID !== currentID) {
     const message =
-      `The database of this service was on volume ${dataID}, but ${peer.kind}/${peer.name} now has volume ${now}. If the database is in ` +
-      `another ${peer.kind} resource, reference that resource in the spec. Otherwise, restore a backup and annotate the ${peer.kind} with ` +
-      `openstack.k8s.io/accept-data=${now}=restored. To start with an empty database instead, use the value ${now}=empty`;
+      `The database of this service was on volume ${dataID}, but ${server.kind}/${server.name} now has volume ${currentID}. If the database is in ` +
+      `another ${server.kind} resource, reference that resource in the spec. Otherwise, restore a backup and annotate the ${server.kind} with ` +
+      `openstack.k8s.io/accept-data=${currentID}=restored. To start with an empty database instead, use the value ${currentID}=empty`;
     const hint =
-      reportedBy(scope).acceptedData?.startsWith(`${now}=`) === true
+      getDatabaseServerStatus(scope).acceptedData?.startsWith(`${currentID}=`) === true
         ? '. If the annotation already had the same value, append a suffix such as :2 so that the operator detects a new request'
         : '';
-    return { blocked: { stalled: true, reason: 'DataReplaced', message: message + hint, by } };
+    return { blocked: { stalled: true, reason: 'DataReplaced', message: message + hint, involvedObject } };
   }
-  return now;
+  return currentID;
 }
 
 /**
  * What shows that the database was made, and may hold what only a key of the resource opens: its records, a Job or a
  * running API. For `irreplaceable`.
  */
-export function databaseMade<Spec>(scope: Scope<Spec>): string | undefined {
-  if (Object.keys(scope.record.jobs).length > 0)
+export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): string | undefined {
+  if (Object.keys(scope.checkpoint.jobs).length > 0)
     return 'the existing database depends on the original contents of the Secret';
-  const built = [
+  const consumers = [
     [Builtin.Job, 'db-sync'],
     [Builtin.Job, 'bootstrap'],
     [Builtin.Deployment, 'api'],
   ] as const;
-  for (const [type, suffix] of built) {
-    const name = childName(scope, suffix);
+  for (const [type, suffix] of consumers) {
+    const name = managedResourceName(scope, suffix);
     // What is somebody else's was not made with it.
-    if (hasOwn(scope, { id: suffix, type, holds: 'nothing', name })) {
+    if (ownedObjectExists(scope, { id: suffix, type, holds: 'nothing', name })) {
       return `${type.kind}/${name} has already used it`;
     }
   }
@@ -130,50 +133,50 @@ export function databaseMade<Spec>(scope: Scope<Spec>): string | undefined {
  * ran before says nothing about a copy, which is as old as it is: every Job runs again, and changes nothing that is right.
  * Of data that is `empty` nothing is remembered.
  */
-export function acceptedData<Spec>(scope: Scope<Spec>): Lesson | undefined {
-  const { dataID, acceptedData: accepted = 'nothing' } = reportedBy(scope);
-  const { dataID: old, handledRequests, jobs } = scope.record;
-  if (dataID !== undefined && old !== dataID && isOnOtherServer(scope)) {
+export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
+  const { dataID, acceptedData: accepted = 'nothing' } = getDatabaseServerStatus(scope);
+  const { dataID: recordedID, handledRequests, jobs } = scope.checkpoint;
+  if (dataID !== undefined && recordedID !== dataID && isOnOtherServer(scope)) {
     // An acceptance that predates this reference was meant for other services. Record it, and wait for a new one.
-    const reference = `${scope.cr.metadata.uid}/${scope.peer('database').name} `;
+    const reference = `${scope.cr.metadata.uid}/${scope.dependency('database').name} `;
     const earlier = handledRequests['earlierAcceptance'];
     if (earlier?.startsWith(reference) !== true)
       return { handledRequests: { earlierAcceptance: reference + accepted } };
     if (earlier === reference + accepted) return undefined;
   }
   const isAccepted = accepted.startsWith(`${dataID}=`);
-  if (dataID === undefined || old === undefined || (old !== dataID && !isAccepted)) return undefined;
-  const known = old === dataID ? handledRequests['acceptedData'] : 'other data';
-  if (known === accepted) return undefined;
-  const noted = { handledRequests: { acceptedData: accepted } };
+  if (dataID === undefined || recordedID === undefined || (recordedID !== dataID && !isAccepted)) return undefined;
+  const lastHandled = recordedID === dataID ? handledRequests['acceptedData'] : 'other data';
+  if (lastHandled === accepted) return undefined;
+  const handledPatch = { handledRequests: { acceptedData: accepted } };
   // The first observed value is only recorded: no Job has run on other data.
-  if (known === undefined || !isAccepted) return noted;
+  if (lastHandled === undefined || !isAccepted) return handledPatch;
   const isEmpty = /=empty(:|$)/.test(accepted);
-  const again = Object.entries(jobs).map(([id, key]) => {
-    const job = jobOf(scope, id)?.metadata.uid;
-    const now = 'database' in key ? { ...key, database: dataID } : key;
-    return [id, isEmpty && job === undefined ? undefined : outlive(now, job)] as const;
+  const invalidatedJobs = Object.entries(jobs).map(([id, inputs]) => {
+    const jobUid = getLiveJob(scope, id)?.metadata.uid;
+    const updatedInputs = 'database' in inputs ? { ...inputs, database: dataID } : inputs;
+    return [id, isEmpty && jobUid === undefined ? undefined : invalidateForNewData(updatedInputs, jobUid)] as const;
   });
   // A suffix such as `=restored:2025.1` specifies the release of the backup. Otherwise, that release is unknown.
   const release = /=restored:(\d{4}\.\d)(:|$)/.exec(accepted)?.[1] ?? '';
-  const previous = isEmpty ? '' : (releaseOn(scope.record) ?? releaseBeforeRestore(scope.record));
+  const previous = isEmpty ? '' : (schemaRelease(scope.checkpoint) ?? releaseBeforeRestore(scope.checkpoint));
   return {
-    handledRequests: { ...noted.handledRequests, databaseServer: scope.peer('database').name },
+    handledRequests: { ...handledPatch.handledRequests, databaseServer: scope.dependency('database').name },
     dataID,
     release,
-    jobs: Object.fromEntries(again),
-    jobOutputs: { [beforeRestoreEntry]: previous, 'db-sync': undefined },
+    jobs: Object.fromEntries(invalidatedJobs),
+    jobOutputs: { [releaseBeforeRestoreKey]: previous, 'db-sync': undefined },
   };
 }
 
 /** Returns true if the resource refers to a different MariaDB than the one on which its database was created. */
-function isOnOtherServer<Spec>(scope: Scope<Spec>): boolean {
-  const recorded = scope.record.handledRequests['databaseServer'];
-  return recorded !== undefined && recorded !== scope.peer('database').name;
+function isOnOtherServer<Spec>(scope: RenderContext<Spec>): boolean {
+  const recorded = scope.checkpoint.handledRequests['databaseServer'];
+  return recorded !== undefined && recorded !== scope.dependency('database').name;
 }
 
 /** SQL that may run any number of times and leaves one user with one password and all rights on its databases. */
-export function databaseSql(database: Database): Text {
+export function createDatabaseSql(database: ServiceDatabase): SecretTemplate {
   const account = `'${database.user}'@'%'`;
   return [
     ...database.names.map((name) => `CREATE DATABASE IF NOT EXISTS \`${name}\` CHARACTER SET utf8mb3;\n`),
@@ -187,22 +190,22 @@ export function databaseSql(database: Database): Text {
 }
 
 /** Rows of grants as `databaseSql` makes them: for a user's own databases, with `_` as it stands. */
-const byPattern =
+const wildcardGrantCondition =
   "o.Host = '%' AND o.Db REGEXP '^[a-z0-9]*_[a-z0-9_]*$' AND LOCATE(CONCAT(o.User, '_'), CONCAT(o.Db, '_')) = 1";
 
 /**
  * In a GRANT, and only there, `_` in the name of a database stands for any character: one for `a_b` opens `axb`, too.
  * Each `db-create` Job therefore ends by escaping the wildcards in the grants of all services on this MariaDB (ADR 12).
  */
-const exactGrants = [
+const escapeGrantWildcardsSql = [
   'USE mysql;',
   // Of two grants for one database, where it was made exact before.
-  `DELETE o FROM db o JOIN db e ON e.Host = o.Host AND e.User = o.User AND e.Db = REPLACE(o.Db, '_', '\\\\_') WHERE ${byPattern};`,
-  `UPDATE IGNORE db o SET o.Db = REPLACE(o.Db, '_', '\\\\_') WHERE ${byPattern};`,
+  `DELETE o FROM db o JOIN db e ON e.Host = o.Host AND e.User = o.User AND e.Db = REPLACE(o.Db, '_', '\\\\_') WHERE ${wildcardGrantCondition};`,
+  `UPDATE IGNORE db o SET o.Db = REPLACE(o.Db, '_', '\\\\_') WHERE ${wildcardGrantCondition};`,
   'FLUSH PRIVILEGES;',
 ];
 
-export function dropSql(database: Database): Text {
+export function dropDatabaseSql(database: ServiceDatabase): SecretTemplate {
   return [
     ...database.names.map((name) => `DROP DATABASE IF EXISTS \`${name}\`;\n`),
     `DROP USER IF EXISTS '${database.user}'@'%';\n`,
@@ -210,33 +213,35 @@ export function dropSql(database: Database): Text {
 }
 
 /** What the Jobs that create and drop read. */
-export function databaseFiles(database: Database): Files {
-  return { 'database.sql': databaseSql(database), 'drop.sql': dropSql(database) };
+export function databaseSqlFiles(database: ServiceDatabase): FileTemplates {
+  return { 'database.sql': createDatabaseSql(database), 'drop.sql': dropDatabaseSql(database) };
 }
 
 /** What Jobs work on of which one runs at a time: they would change tables and passwords under each other. */
-export const onDatabase = 'database';
+export const databaseJobMutex = 'database';
 
 /** Job `-db-create`: makes the databases and the user, and gives the user its present password. */
-export function databaseJob<Spec extends DatabaseSpec>(part: { readonly plain?: readonly string[] } = {}): Child<Spec> {
-  return job<Spec>({
+export function databaseCreateJob<Spec extends DatabaseSpec>(
+  options: { readonly baseNames?: readonly string[] } = {},
+): ManagedResource<Spec> {
+  return jobResource<Spec>({
     id: 'db-create',
-    alone: onDatabase,
-    key: (scope) => {
-      const identity = trustedIdentity(scope);
-      if (typeof identity !== 'string') return identity;
-      const database = databaseOf(scope, part.plain);
+    mutex: databaseJobMutex,
+    inputs: (scope) => {
+      const dataID = verifyDatabaseDataID(scope);
+      if (typeof dataID !== 'string') return dataID;
+      const database = getServiceDatabase(scope, options.baseNames);
       const password = secretDigest(scope, database.password('sql')) ?? '';
-      return { database: identity, user: database.user, password };
+      return { database: dataID, user: database.user, password };
     },
-    program: (scope) => sqlProgram(scope, 'db-create', 'database.sql', exactGrants),
-    learn: (scope) => ({
-      dataID: identityOf(scope),
+    container: (scope) => sqlJobContainer(scope, 'db-create', 'database.sql', escapeGrantWildcardsSql),
+    checkpointOnSuccess: (scope) => ({
+      dataID: getDatabaseDataID(scope),
       handledRequests: {
-        acceptedData: reportedBy(scope).acceptedData ?? 'nothing',
-        databaseServer: scope.peer('database').name,
+        acceptedData: getDatabaseServerStatus(scope).acceptedData ?? 'nothing',
+        databaseServer: scope.dependency('database').name,
       },
-      ...madeAnew(scope),
+      ...recordNewDatabaseInstance(scope),
     }),
   });
 }
@@ -245,59 +250,63 @@ export function databaseJob<Spec extends DatabaseSpec>(part: { readonly plain?: 
  * What tells this database from one of the same name before it or after it: the UID of the Job that made it, or that gave
  * its user back to a copy.
  */
-export function contentOf<Spec>({ record }: Scope<Spec>): string | undefined {
-  return record.jobOutputs['db-create'] ?? record.dataID;
+export function getDatabaseInstanceID<Spec>({ checkpoint }: RenderContext<Spec>): string | undefined {
+  return checkpoint.jobOutputs['db-create'] ?? checkpoint.dataID;
 }
 
-function madeAnew<Spec>(scope: Scope<Spec>): Lesson {
-  const before = scope.record.jobs['db-create'];
-  if (before !== undefined && !isOutlived(before)) return {};
-  return { jobOutputs: { 'db-create': jobOf(scope, 'db-create')?.metadata.uid } };
+function recordNewDatabaseInstance<Spec>(scope: RenderContext<Spec>): CheckpointPatch {
+  const lastRun = scope.checkpoint.jobs['db-create'];
+  if (lastRun !== undefined && !isInvalidatedForNewData(lastRun)) return {};
+  return { jobOutputs: { 'db-create': getLiveJob(scope, 'db-create')?.metadata.uid } };
 }
 
 /** Job `-db-drop`, for `deletionPolicy: Delete`. Skipped where there is nothing to drop, or nobody to ask. */
-export function dropJob<Spec extends DatabaseSpec>(): Child<Spec> {
-  const child = job<Spec>({
+export function databaseDropJob<Spec extends DatabaseSpec>(): ManagedResource<Spec> {
+  const baseJob = jobResource<Spec>({
     id: 'db-drop',
-    key: (scope) => ({ database: scope.record.dataID ?? '', uid: scope.cr.metadata.uid ?? '' }),
-    program: (scope) => sqlProgram(scope, 'db-drop', 'drop.sql'),
+    inputs: (scope) => ({ database: scope.checkpoint.dataID ?? '', uid: scope.cr.metadata.uid ?? '' }),
+    container: (scope) => sqlJobContainer(scope, 'db-drop', 'drop.sql'),
   });
   return {
-    ...child,
+    ...baseJob,
     undoes: 'db-create',
-    look: (scope) =>
-      skipped(scope, {
-        peer: 'database',
-        made: 'db-create',
-        what: "The operator did not drop this service's database",
-      }) ?? child.look(scope),
+    observe: (scope) =>
+      observeSkippedCleanup(scope, {
+        dependency: 'database',
+        setupJobId: 'db-create',
+        messagePrefix: "The operator did not drop this service's database",
+      }) ?? baseJob.observe(scope),
   };
 }
 
-function sqlProgram<Spec extends DatabaseSpec>(
-  scope: Scope<Spec>,
+function sqlJobContainer<Spec extends DatabaseSpec>(
+  scope: RenderContext<Spec>,
   name: string,
   file: string,
-  then: readonly string[] = [],
-): Program {
-  const peer = scope.peer('database');
-  const mounts: Mount[] = [
-    { at: '/etc/database/admin.cnf', secret: `${peer.name}-config`, file: 'admin.cnf' },
-    { at: `/etc/database/${file}`, secret: childName(scope, 'config'), file },
-    ...Object.entries(authorityPaths(scope)).map(([at, file]) => ({ at, secret: childName(scope, 'config'), file })),
-    { at: '/tmp', empty: true },
+  extraStatements: readonly string[] = [],
+): ContainerOptions {
+  const server = scope.dependency('database');
+  const mounts: ContainerMount[] = [
+    { path: '/etc/database/admin.cnf', secret: `${server.name}-config`, file: 'admin.cnf' },
+    { path: `/etc/database/${file}`, secret: managedResourceName(scope, 'config'), file },
+    ...Object.entries(caFilesByMountPath(scope)).map(([at, file]) => ({
+      path: at,
+      secret: managedResourceName(scope, 'config'),
+      file,
+    })),
+    { path: '/tmp', empty: true },
   ];
   return {
     name,
-    image: imageOfPeer(scope, 'database', 'mariadb-server'),
-    user: mysqlUser,
+    image: dependencyImage(scope, 'database', 'mariadb-server'),
+    user: mysqlUid,
     command: [
       'mariadb',
       '--defaults-file=/etc/database/admin.cnf',
-      `--ssl-ca=${authorityPath('database')}`,
+      `--ssl-ca=${caFilePath('database')}`,
       '--batch',
       '--execute',
-      [`source /etc/database/${file}`, ...then].join('\n'),
+      [`source /etc/database/${file}`, ...extraStatements].join('\n'),
     ],
     mounts,
   };

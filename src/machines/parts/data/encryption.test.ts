@@ -1,27 +1,28 @@
 import { describe, expect, it } from 'vitest';
-import { conditionOf, isReady, testCloud } from '../../../../test/support/cloud.ts';
+import { conditionOf, isReady, createTestCluster } from '../../../../test/support/cloud.ts';
 import { Builtin } from '../../../kube/object.ts';
 
 describe('TLS of a server', () => {
   it('is required by a client that is configured before the server exists', async () => {
-    const cloud = await testCloud();
+    const cloud = await createTestCluster();
     const operator = await cloud.start();
     await cloud.apply('Keystone', 'keystone');
     const config = () => cloud.get(Builtin.Secret, 'keystone-config')?.['data'] as Record<string, string> | undefined;
-    await cloud.clock.until(() => config() !== undefined);
+    await cloud.clock.advanceUntil(() => config() !== undefined);
     expect(atob(config()?.['keystone.conf'] ?? '')).toMatch(/^connection = .*\?ssl_ca=/m);
     operator.kill();
     cloud.world.stop();
   });
 
   it('is what its clients speak, who trust the authority of this one alone', async () => {
-    const cloud = await testCloud();
+    const cloud = await createTestCluster();
     const operator = await cloud.start();
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(kind, kind.toLowerCase());
     const keystone = () => cloud.cr('Keystone', 'keystone');
-    expect(await cloud.clock.until(() => isReady(keystone()), 600_000), conditionOf(keystone(), 'Ready')?.message).toBe(
-      true,
-    );
+    expect(
+      await cloud.clock.advanceUntil(() => isReady(keystone()), 600_000),
+      conditionOf(keystone(), 'Ready')?.message,
+    ).toBe(true);
     const dataOf = (name: string) => cloud.get(Builtin.Secret, name)?.['data'] as Record<string, string>;
     const config = dataOf('keystone-config');
     expect(atob(config['keystone.conf'] ?? '')).toContain('/keystone?ssl_ca=/etc/openstack/database.crt\n');

@@ -1,8 +1,8 @@
-import type { Program } from '../pods/pod-spec.ts';
-import { bin, collectingSeldom } from '../pods/program.ts';
-import type { Database } from './database.ts';
+import type { ContainerOptions } from '../pods/pod-spec.ts';
+import { kollaVenvBinary, withRelaxedPythonGc } from '../pods/program.ts';
+import type { ServiceDatabase } from './database.ts';
 
-const password = '/etc/database/password';
+const passwordPath = '/etc/database/password';
 
 /**
  * Runs a command that makes and upgrades schemas. MariaDB takes back no change of a table, and OpenStack's programs write down
@@ -10,7 +10,7 @@ const password = '/etc/database/password';
  * database is marked before, in the comment of the table where its version stands, which whoever restores a copy replaces.
  * One that is still marked has never been of use to anybody, and is emptied.
  */
-const program = `import json
+const dbSyncScript = `import json
 import os
 import signal
 import subprocess
@@ -21,7 +21,7 @@ import sqlalchemy
 signal.signal(signal.SIGTERM, lambda *_: sys.exit("Terminated before the migration started. The schema is unchanged."))
 host, user, names, status, *command = sys.argv[1:]
 status = json.loads(status)
-with open("${password}", encoding="utf-8") as file:
+with open("${passwordPath}", encoding="utf-8") as file:
     url = sqlalchemy.URL.create("mysql+pymysql", user, file.read(), host, 3306)
 engine = sqlalchemy.create_engine(url, isolation_level="AUTOCOMMIT", poolclass=sqlalchemy.NullPool)
 mark = "its first schema is not complete"
@@ -75,25 +75,25 @@ with engine.connect() as connection:
 `;
 
 /** The program, which may be broken off at any moment of the first schema. `status`: what is asked before, if anything. */
-export function fromTheBeginning(
-  database: Database,
-  { command, mounts, ...rest }: Program,
-  status: readonly string[],
-): Program {
+export function withInitialSyncRecovery(
+  database: ServiceDatabase,
+  { command, mounts, ...rest }: ContainerOptions,
+  statusCommand: readonly string[],
+): ContainerOptions {
   const { secret, key } = database.password('url');
   const { host, user, names } = database;
   return {
     ...rest,
     command: [
-      bin('python3'),
+      kollaVenvBinary('python3'),
       '-c',
-      program,
+      dbSyncScript,
       host,
       user,
       names.join(','),
-      JSON.stringify(status),
-      ...collectingSeldom(command),
+      JSON.stringify(statusCommand),
+      ...withRelaxedPythonGc(command),
     ],
-    mounts: [...mounts, { at: password, secret, file: key }],
+    mounts: [...mounts, { path: passwordPath, secret, file: key }],
   };
 }

@@ -3,7 +3,7 @@
  * begins a new cluster only when every member has said where it stands, so that the newest data is taken and none is
  * forgotten. It asks the other members alone: neither the operator nor the API server has a part in it.
  */
-export const memberProgram = String.raw`"""One server of a Galera cluster: finds where its data stands at each start, agrees with the others on who begins, and tells
+export const galeraAgentScript = String.raw`"""One server of a Galera cluster: finds where its data stands at each start, agrees with the others on who begins, and tells
 whether it is the one that is written to. The others are asked for what they say of themselves, and nobody else is."""
 import concurrent.futures, glob, http.client, http.server, json, os, re, select, shutil, signal, socket, ssl, subprocess, sys, threading, time
 

@@ -1,102 +1,118 @@
 import type { V1Probe } from '@kubernetes/client-node';
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation, Label } from '../../engine/annotations.ts';
-import type { Child, Files } from '../../engine/child.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import type { Ini } from '../../engine/text.ts';
-import { optional } from '../optional.ts';
-import { budget } from '../pods/budget.ts';
-import { updatedAfterMigrations } from '../pods/migration.ts';
-import { besideImage, directPod, little, type Mount, type Program } from '../pods/pod-spec.ts';
-import { service } from '../pods/service.ts';
-import { deployment } from '../pods/workload.ts';
-import { configFiles } from './config.ts';
-import { memberProgram } from './galera-member.ts';
-import { localUser } from './mariadb-accounts.ts';
-import { memberCount } from './member-count.ts';
-import type { Imaged } from './releases.ts';
-import { roomAt } from './room.ts';
-import { transportOf, transportSecrets } from './transport.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import type { IniSections } from '../../engine/text.ts';
+import { optionalResource } from '../optional.ts';
+import { podDisruptionBudget } from '../pods/budget.ts';
+import { deferUpdatesDuringMigrations } from '../pods/migration.ts';
+import {
+  auxiliaryImage,
+  restrictedPodSpec,
+  minimalResourceRequests,
+  type ContainerMount,
+  type ContainerOptions,
+} from '../pods/pod-spec.ts';
+import { serviceResource } from '../pods/service.ts';
+import { deploymentResource } from '../pods/workload.ts';
+import { configSecret } from './config.ts';
+import { galeraAgentScript } from './galera-member.ts';
+import { mariadbSocketUser } from './mariadb-accounts.ts';
+import { memberCountSecret } from './member-count.ts';
+import type { ImageSpec } from './releases.ts';
+import { diskSpaceProbeScript } from './room.ts';
+import { transportSecretName, clusterMutualTlsSecrets } from './transport.ts';
 
 /** What a resource says of its cluster. */
-export interface Galera extends Imaged {
+export interface GaleraSpec extends ImageSpec {
   readonly replicas: number;
   readonly galeraEnabled: boolean;
   readonly nodeSelector?: Record<string, string> | undefined;
   readonly tolerations?: readonly object[] | undefined;
 }
 
-type Of = Scope<Galera>;
+type GaleraScope = RenderContext<GaleraSpec>;
 
-export function isCluster(spec: Galera): boolean {
+export function isGaleraEnabled(spec: GaleraSpec): boolean {
   return spec.galeraEnabled;
 }
 
-export const server = { id: 'server', suffix: '', replicas: (cr: Galera) => cr.replicas };
+export const mariadbStatefulSetOptions = { id: 'server', suffix: '', replicas: (cr: GaleraSpec) => cr.replicas };
 
-const certificates = '/etc/mariadb-transport';
-const port = 4569;
+const certificateDirectory = '/etc/mariadb-transport';
+const agentPort = 4569;
 
-const alone = { reason: 'NotNeeded', message: 'Galera clustering is disabled' };
+const clusteringDisabled = { reason: 'NotNeeded', message: 'Galera clustering is disabled' };
 
 /** Passes the cluster UUID in the `discard-cluster-data` annotation to the agents. */
-function discardFile({ cr }: Of): Files {
+function discardFile({ cr }: GaleraScope): FileTemplates {
   return { discard: [cr.metadata.annotations?.[Annotation.discardClusterData] ?? ''] };
 }
 
 /** Only where there is a cluster. */
-function ofCluster(child: Child<Galera>): Child<Galera> {
-  return optional(child, (scope) => (isCluster(scope.cr.spec) ? undefined : alone));
+function onlyWithGalera(resource: ManagedResource<GaleraSpec>): ManagedResource<GaleraSpec> {
+  return optionalResource(resource, (scope) => (isGaleraEnabled(scope.cr.spec) ? undefined : clusteringDisabled));
 }
 
 /** What has to be there before the first member: their certificate, how many they are, and where the proxy finds them. */
-export const galeraSecrets: readonly Child<Galera>[] = [
-  ...transportSecrets<Galera>(isCluster),
-  memberCount<Galera>({ id: 'members', of: server, isCluster, alone, files: discardFile }),
-  ofCluster(configFiles<Galera>({ id: 'proxy-config', files: proxyFiles })),
+export const galeraSecrets: readonly ManagedResource<GaleraSpec>[] = [
+  ...clusterMutualTlsSecrets<GaleraSpec>(isGaleraEnabled),
+  memberCountSecret<GaleraSpec>({
+    id: 'members',
+    statefulSet: mariadbStatefulSetOptions,
+    isClustered: isGaleraEnabled,
+    whenStandalone: clusteringDisabled,
+    files: discardFile,
+  }),
+  onlyWithGalera(configSecret<GaleraSpec>({ id: 'proxy-config', files: proxyFiles })),
 ];
 
 /**
  * All write to one member: another's locks are seen as a commit fails. Which one it is the members say, and the proxies ask
  * each of them, so that nobody has to be alive for it but they.
  */
-export const galeraProxies: readonly Child<Galera>[] = [
-  ofCluster(
-    service<Galera>({
+export const galeraProxyResources: readonly ManagedResource<GaleraSpec>[] = [
+  onlyWithGalera(
+    serviceResource<GaleraSpec>({
       id: 'members-service',
       suffix: 'members',
-      to: server.id,
-      ports: { mysql: 3306, copy: 4444, galera: 4567, catchup: 4568, state: port },
+      workloadId: mariadbStatefulSetOptions.id,
+      ports: { mysql: 3306, copy: 4444, galera: 4567, catchup: 4568, state: agentPort },
       headless: true,
     }),
   ),
-  budget<Galera>({ of: server.id, replicas: server.replicas, areMembers: true }),
-  budget<Galera>({ of: 'proxy', replicas: proxies }),
-  ofCluster(
-    updatedAfterMigrations(
-      deployment<Galera>({
+  podDisruptionBudget<GaleraSpec>({
+    workloadId: mariadbStatefulSetOptions.id,
+    replicas: mariadbStatefulSetOptions.replicas,
+    isQuorumCluster: true,
+  }),
+  podDisruptionBudget<GaleraSpec>({ workloadId: 'proxy', replicas: proxyReplicas }),
+  onlyWithGalera(
+    deferUpdatesDuringMigrations(
+      deploymentResource<GaleraSpec>({
         id: 'proxy',
-        replicas: proxies,
+        replicas: proxyReplicas,
         image: proxyImage,
         pod: (scope) =>
-          directPod(scope, {
+          restrictedPodSpec(scope, {
             name: 'haproxy',
             image: proxyImage(scope),
             user: 42454,
             command: ['sh', '-ec', proxyScript],
             ports: { mysql: 3306, health: 8404 },
             mounts: [
-              { at: '/etc/haproxy', secret: childName(scope, 'proxy-config') },
-              { at: '/etc/members.crt', secret: transportOf(scope), file: 'ca.crt' },
+              { path: '/etc/haproxy', secret: managedResourceName(scope, 'proxy-config') },
+              { path: '/etc/members.crt', secret: transportSecretName(scope), file: 'ca.crt' },
             ],
-            startup: { ...asked('/'), periodSeconds: 1, failureThreshold: 60 },
+            startup: { ...proxyHttpProbe('/'), periodSeconds: 1, failureThreshold: 60 },
             // Not while another takes over: that a name has no address is remembered.
-            readiness: { ...asked('/ready'), periodSeconds: 2, failureThreshold: 15 },
-            liveness: { ...asked('/'), periodSeconds: 10, failureThreshold: 3 },
-            grace: 40,
+            readiness: { ...proxyHttpProbe('/ready'), periodSeconds: 2, failureThreshold: 15 },
+            liveness: { ...proxyHttpProbe('/'), periodSeconds: 10, failureThreshold: 3 },
+            gracePeriodSeconds: 40,
             // Every query goes through it.
-            requests: { ...little, cpu: '100m' },
-            placement: scope.cr.spec,
+            requests: { ...minimalResourceRequests, cpu: '100m' },
+            scheduling: scope.cr.spec,
           }),
       }),
     ),
@@ -104,24 +120,27 @@ export const galeraProxies: readonly Child<Galera>[] = [
 ];
 
 /** To whom the name of the resource leads: to the server, until proxies have answered once. */
-export function servedBy(scope: Of): string {
-  if (!isCluster(scope.cr.spec)) return server.id;
+export function selectMariadbServiceTarget(scope: GaleraScope): string {
+  if (!isGaleraEnabled(scope.cr.spec)) return mariadbStatefulSetOptions.id;
   const { namespace, name } = scope;
   const live = scope.lookup.get(Builtin.Service, { namespace, name });
   // A new Service has no traffic to preserve. Selecting the members would send writes to all of them.
   if (live === undefined) return 'proxy';
   const { selector } = (live['spec'] ?? {}) as { selector?: Record<string, string> };
-  const there = scope.lookup.get(Builtin.Deployment, { namespace, name: childName(scope, 'proxy') });
-  const { readyReplicas = 0 } = (there?.['status'] ?? {}) as { readyReplicas?: number };
-  return selector?.[Label.component] === 'proxy' || readyReplicas > 0 ? 'proxy' : server.id;
+  const proxyDeployment = scope.lookup.get(Builtin.Deployment, {
+    namespace,
+    name: managedResourceName(scope, 'proxy'),
+  });
+  const { readyReplicas = 0 } = (proxyDeployment?.['status'] ?? {}) as { readyReplicas?: number };
+  return selector?.[Label.component] === 'proxy' || readyReplicas > 0 ? 'proxy' : mariadbStatefulSetOptions.id;
 }
 
 /** Sections of MariaDB's configuration besides those of a single server. */
-export function galeraOptions(): Ini {
+export function galeraConfigSections(): IniSections {
   const provider = {
-    'socket.ssl_cert': `${certificates}/tls.crt`,
-    'socket.ssl_key': `${certificates}/tls.key`,
-    'socket.ssl_ca': `${certificates}/ca.crt`,
+    'socket.ssl_cert': `${certificateDirectory}/tls.crt`,
+    'socket.ssl_key': `${certificateDirectory}/tls.key`,
+    'socket.ssl_ca': `${certificateDirectory}/ca.crt`,
     'gcache.size': '128M',
     // Members agree on who begins by what is in their data, not by whom they last saw.
     'pc.recovery': 'false',
@@ -138,23 +157,23 @@ export function galeraOptions(): Ini {
       wsrep_cluster_name: 'openstack',
       wsrep_provider_options: [`"${options.join(';')}"`],
       wsrep_sst_method: 'mariabackup',
-      wsrep_sst_auth: `${localUser}:`,
+      wsrep_sst_auth: `${mariadbSocketUser}:`,
     },
     // 4: with a certificate that both sides have; 3 asks for the address in it besides.
     sst: {
       encrypt: 4,
-      tcert: `${certificates}/tls.crt`,
-      tkey: `${certificates}/tls.key`,
-      tca: `${certificates}/ca.crt`,
+      tcert: `${certificateDirectory}/tls.crt`,
+      tkey: `${certificateDirectory}/tls.key`,
+      tca: `${certificateDirectory}/ca.crt`,
     },
   };
 }
 
-export const memberFiles: Files = { 'member.py': [memberProgram] };
+export const galeraAgentFiles: FileTemplates = { 'member.py': [galeraAgentScript] };
 
-const program = ['python3', '/etc/mariadb/member.py'];
+const agentCommand = ['python3', '/etc/mariadb/member.py'];
 /** Each member brings tables of the server's own to its version by itself. */
-const beside = [
+const startupWrapper = [
   'bash',
   '-c',
   'bash /etc/mariadb/check-version.sh || exit; (bash /etc/mariadb/upgrade.sh & bash /etc/mariadb/root-password.sh &); exec "$@"',
@@ -162,17 +181,19 @@ const beside = [
 ];
 
 /** The Pod of a member, besides what every server has. */
-export function member(scope: Of): Pick<Program, 'command' | 'env' | 'ports' | 'startup' | 'readiness' | 'liveness'> {
+export function galeraMemberContainer(
+  scope: GaleraScope,
+): Pick<ContainerOptions, 'command' | 'env' | 'ports' | 'startup' | 'readiness' | 'liveness'> {
   return {
-    command: ['dumb-init', '--single-child', '--', ...beside, ...program],
-    env: { MEMBERS: childName(scope, 'members') },
-    ports: { mysql: 3306, galera: 4567, state: port },
+    command: ['dumb-init', '--single-child', '--', ...startupWrapper, ...agentCommand],
+    env: { MEMBERS: managedResourceName(scope, 'members') },
+    ports: { mysql: 3306, galera: 4567, state: agentPort },
     // It may wait for the others, or for a copy of all data, as long as it takes.
-    startup: { ...says(''), periodSeconds: 1, failureThreshold: 86_400 },
-    readiness: { ...says(roomAt('/var/lib/mysql')), periodSeconds: 5, failureThreshold: 1 },
+    startup: { ...agentStatusProbe(''), periodSeconds: 1, failureThreshold: 86_400 },
+    readiness: { ...agentStatusProbe(diskSpaceProbeScript('/var/lib/mysql')), periodSeconds: 5, failureThreshold: 1 },
     // What becomes of MariaDB is looked after by the program that starts it.
     liveness: {
-      exec: { command: ['sh', '-c', `[ $(($(date +%s) - $(stat -c %Y ${told}))) -lt 60 ]`] },
+      exec: { command: ['sh', '-c', `[ $(($(date +%s) - $(stat -c %Y ${agentStatusPath}))) -lt 60 ]`] },
       periodSeconds: 20,
       failureThreshold: 3,
       timeoutSeconds: 10,
@@ -180,41 +201,41 @@ export function member(scope: Of): Pick<Program, 'command' | 'env' | 'ports' | '
   };
 }
 
-export function memberMounts(scope: Of): readonly Mount[] {
+export function galeraMemberMounts(scope: GaleraScope): readonly ContainerMount[] {
   return [
-    { at: '/etc/mariadb-members', secret: childName(scope, 'members') },
-    { at: certificates, secret: transportOf(scope) },
+    { path: '/etc/mariadb-members', secret: managedResourceName(scope, 'members') },
+    { path: certificateDirectory, secret: transportSecretName(scope) },
   ];
 }
 
-const told = '/run/mysqld/state';
+const agentStatusPath = '/run/mysqld/state';
 
 /** A kubelet writes 25 Events of a Pod, and from then on one in so many seconds. */
-const eventSeconds = 300;
+const eventIntervalSeconds = 300;
 
 /**
  * Fails with the sentence that says what it waits for. Each failure is an Event, by which alone the sentence is known outside:
  * so it does not fail with the same one again, but waits for the next.
  */
-function says(besides: string): V1Probe {
-  const script = `before=$(cat ${told}.probed 2>/dev/null || true) waited=0
-while said=$(cat ${told} 2>/dev/null || echo 'The Galera agent has not started yet'); [ "$said" = "$before" ] && [ $((waited += 1)) -le ${eventSeconds} ]; do sleep 1; done
-[ "$said" = Ready ] || { echo "$said" | tee ${told}.probed; exit 1; }
-: >${told}.probed
-${besides}`;
-  return { exec: { command: ['sh', '-ec', script] }, timeoutSeconds: 2 * eventSeconds };
+function agentStatusProbe(extraCheck: string): V1Probe {
+  const script = `before=$(cat ${agentStatusPath}.probed 2>/dev/null || true) waited=0
+while said=$(cat ${agentStatusPath} 2>/dev/null || echo 'The Galera agent has not started yet'); [ "$said" = "$before" ] && [ $((waited += 1)) -le ${eventIntervalSeconds} ]; do sleep 1; done
+[ "$said" = Ready ] || { echo "$said" | tee ${agentStatusPath}.probed; exit 1; }
+: >${agentStatusPath}.probed
+${extraCheck}`;
+  return { exec: { command: ['sh', '-ec', script] }, timeoutSeconds: 2 * eventIntervalSeconds };
 }
 
 /** Three, so that one is left in sight where two nodes do not reach the API server. */
-function proxies(cr: Galera): number {
-  return isCluster(cr) ? Math.min(cr.replicas, 3) : 0;
+function proxyReplicas(cr: GaleraSpec): number {
+  return isGaleraEnabled(cr) ? Math.min(cr.replicas, 3) : 0;
 }
 
-function proxyImage(scope: Of): string {
-  return besideImage(scope, 'mariadb-server', 'haproxy');
+function proxyImage(scope: GaleraScope): string {
+  return auxiliaryImage(scope, 'mariadb-server', 'haproxy');
 }
 
-function asked(path: string): V1Probe {
+function proxyHttpProbe(path: string): V1Probe {
   return { httpGet: { path, port: 8404, scheme: 'HTTP' }, timeoutSeconds: 3 };
 }
 
@@ -227,10 +248,10 @@ wait $! || true
 wait $!
 `;
 
-function proxyFiles(scope: Of): Files {
-  const members = childName(scope, 'members');
-  const most = 5;
-  const servers = Array.from({ length: most }, (_, ordinal) => `${scope.name}-${ordinal}`).map(
+function proxyFiles(scope: GaleraScope): FileTemplates {
+  const members = managedResourceName(scope, 'members');
+  const maxMembers = 5;
+  const servers = Array.from({ length: maxMembers }, (_, ordinal) => `${scope.name}-${ordinal}`).map(
     (name) => `    server ${name} "${name}.${members}.\${DOMAIN}:3306"`,
   );
   return {
@@ -265,7 +286,7 @@ listen mariadb
     option srvtcpka
     option httpchk GET /writer
     http-check expect status 200
-    default-server resolvers cluster init-addr none check port ${port} check-ssl verify required ca-file /etc/members.crt inter 1s fastinter 300ms fall 2 rise 1 on-marked-down shutdown-sessions
+    default-server resolvers cluster init-addr none check port ${agentPort} check-ssl verify required ca-file /etc/members.crt inter 1s fastinter 300ms fall 2 rise 1 on-marked-down shutdown-sessions
 ${servers.join('\n')}
 `,
     ],

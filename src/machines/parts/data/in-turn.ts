@@ -1,10 +1,10 @@
 import type { KubeObject } from '../../../kube/object.ts';
-import { peerTrouble } from '../../engine/status/peers.ts';
-import { reads, releaseSaid } from './releases.ts';
+import { dependencyNotReady } from '../../engine/status/peers.ts';
+import { isSchemaCompatible, specRelease } from './releases.ts';
 
 /** A service that stays at its release for now, though its cloud is to be of another. */
-export interface Held {
-  readonly at: string;
+export interface UpgradeHold {
+  readonly currentRelease: string;
   readonly message: string;
 }
 
@@ -13,58 +13,60 @@ export interface Held {
  * wrong concerns one, and all others are what they were. On the way back to an older one the last goes first, and who is in
  * trouble at once. One that is made anew, or has got there, is held by nobody.
  */
-export function inTurn(
-  release: string,
-  own: KubeObject,
-  others: () => { readonly before: readonly KubeObject[]; readonly after: readonly KubeObject[] },
-): Held | undefined {
-  const at = releaseSaid(own);
-  if (at === undefined || at === release) return undefined;
-  const isWayBack = release < at;
-  if (isWayBack && isTroubled(own)) return undefined;
-  const { before, after } = others();
-  const late = (isWayBack ? after.toReversed() : before).find(
-    (each) => releaseSaid(each) !== release || isTroubled(each),
+export function upgradeGate(
+  targetRelease: string,
+  service: KubeObject,
+  getOtherServices: () => { readonly before: readonly KubeObject[]; readonly after: readonly KubeObject[] },
+): UpgradeHold | undefined {
+  const currentRelease = specRelease(service);
+  if (currentRelease === undefined || currentRelease === targetRelease) return undefined;
+  const isRollback = targetRelease < currentRelease;
+  if (isRollback && isResourceNotReady(service)) return undefined;
+  const { before, after } = getOtherServices();
+  const blockingService = (isRollback ? after.toReversed() : before).find(
+    (other) => specRelease(other) !== targetRelease || isResourceNotReady(other),
   );
-  if (late === undefined) return undefined;
-  const name = `${late.kind}/${late.metadata.name}`;
+  if (blockingService === undefined) return undefined;
+  const name = `${blockingService.kind}/${blockingService.metadata.name}`;
   return {
-    at,
-    message: `${own.kind}/${own.metadata.name} stays at release ${at} until ${name} has reached release ${release} and is Ready`,
+    currentRelease,
+    message: `${service.kind}/${service.metadata.name} stays at release ${currentRelease} until ${name} has reached release ${targetRelease} and is Ready`,
   };
 }
 
 /** Its services refuse to start once one of them was of a later release. */
-const last = 'Nova';
+const lastUpgradedKind = 'Nova';
 
-interface Said {
+interface ServiceRelease {
   readonly kind: string;
   readonly release?: string | undefined;
 }
 
 /** Where a cloud is that is to be of this release, for its status; on the way there, whether it could go back. */
-export function between(
+export function upgradeStatus(
   target: string,
-  services: readonly Said[],
+  services: readonly ServiceRelease[],
 ): { readonly release?: string; readonly rollback?: string } {
   const known = services.filter((service) => service.release !== undefined);
   if (known.length === 0) return {};
-  const others = [...new Set(known.flatMap(({ release = '' }) => release))]
-    .filter((each) => each !== target)
+  const otherReleases = [...new Set(known.flatMap(({ release = '' }) => release))]
+    .filter((candidate) => candidate !== target)
     .toSorted();
-  const release = [...others, target].join(' → ').slice(0, 40);
-  const [from] = others;
+  const release = [...otherReleases, target].join(' → ').slice(0, 40);
+  const [from] = otherReleases;
   if (from === undefined || target < from) return { release };
-  const staying = known.filter(({ kind }) => !reads(kind, from, target)).map(({ kind }) => kind);
-  const isLast = known.some(({ kind, release: at }) => kind === last && at === target);
-  const back = isLast
-    ? `Rollback is impossible after the first ${last} Pod is upgraded. Until then, you can roll back by setting spec.release to "${from}"`
-    : `To roll back without data loss, set spec.release to "${from}". This is possible until the first Pod of ${last}, the last service, is upgraded`;
-  const some = `${staying.join(', ')} cannot be rolled back to release ${from} after being upgraded to release ${target}. Before that upgrade, you can roll back by setting spec.release to "${from}"`;
-  return { release, rollback: staying.length === 0 ? back : some };
+  const incompatibleKinds = known.filter(({ kind }) => !isSchemaCompatible(kind, from, target)).map(({ kind }) => kind);
+  const isLastServiceUpgrading = known.some(
+    ({ kind, release: serviceRelease }) => kind === lastUpgradedKind && serviceRelease === target,
+  );
+  const rollbackMessage = isLastServiceUpgrading
+    ? `Rollback is impossible after the first ${lastUpgradedKind} Pod is upgraded. Until then, you can roll back by setting spec.release to "${from}"`
+    : `To roll back without data loss, set spec.release to "${from}". This is possible until the first Pod of ${lastUpgradedKind}, the last service, is upgraded`;
+  const incompatibleMessage = `${incompatibleKinds.join(', ')} cannot be rolled back to release ${from} after being upgraded to release ${target}. Before that upgrade, you can roll back by setting spec.release to "${from}"`;
+  return { release, rollback: incompatibleKinds.length === 0 ? rollbackMessage : incompatibleMessage };
 }
 
 /** It is not Ready at its present generation. */
-export function isTroubled(object: KubeObject): boolean {
-  return peerTrouble({ kind: object.kind, name: object.metadata.name, object }) !== undefined;
+export function isResourceNotReady(object: KubeObject): boolean {
+  return dependencyNotReady({ kind: object.kind, name: object.metadata.name, object }) !== undefined;
 }

@@ -1,12 +1,12 @@
-import type { Files } from '../../engine/child.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
+import type { FileTemplates } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
 
 /**
  * The account of all processes in a MariaDB Pod: probes, the Galera agent, SST and backups. It has no password, so a
  * rotation cannot lock them out (ADR 33). The `unix_socket` plugin requires the name of the operating system user, which
  * is `mysql` in Kolla's images.
  */
-export const localUser = 'mysql';
+export const mariadbSocketUser = 'mysql';
 
 /**
  * Returns the files that create and use the administrative accounts.
@@ -16,15 +16,15 @@ export const localUser = 'mysql';
  * - `init.sql`: creates both accounts and sets the root password. The server runs it at every start.
  * - `root-password.sh`: runs `init.sql` again whenever the running server rejects the password in `admin.cnf`.
  */
-export function accountFiles<Spec>(scope: Scope<Spec>): Files {
-  const password = { secret: childName(scope, 'root-password'), key: 'password' };
-  const local = `'${localUser}'@'localhost'`;
+export function mariadbAccountFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
+  const password = { secret: managedResourceName(scope, 'root-password'), key: 'password' };
+  const socketAccount = `'${mariadbSocketUser}'@'localhost'`;
   return {
     // Without a password, clients of MariaDB 11.4 and later reject the server's certificate, even on the socket.
-    'local.cnf': [`[client]\nsocket = /run/mysqld/mysqld.sock\nuser = ${localUser}\nskip-ssl\n`],
+    'local.cnf': [`[client]\nsocket = /run/mysqld/mysqld.sock\nuser = ${mariadbSocketUser}\nskip-ssl\n`],
     'admin.cnf': [
       `[client]\nhost = ${scope.name}.${scope.namespace}.svc\nport = 3306\nuser = root\npassword = "`,
-      { ...password, as: 'option' },
+      { ...password, encoding: 'option' },
       '"\n',
     ],
     // The server reads one statement per line, and skips statements that it cannot parse.
@@ -32,12 +32,12 @@ export function accountFiles<Spec>(scope: Scope<Spec>): Files {
       // mariadb-install-db creates anonymous users, and root accounts without a password for the local host names.
       "DELETE FROM mysql.global_priv WHERE User = '' OR (User = 'root' AND Host <> '%');\n",
       'FLUSH PRIVILEGES;\n',
-      `CREATE USER IF NOT EXISTS ${local} IDENTIFIED VIA unix_socket;\n`,
-      `ALTER USER ${local} IDENTIFIED VIA unix_socket;\n`,
-      `GRANT ALL PRIVILEGES ON *.* TO ${local} WITH GRANT OPTION;\n`,
+      `CREATE USER IF NOT EXISTS ${socketAccount} IDENTIFIED VIA unix_socket;\n`,
+      `ALTER USER ${socketAccount} IDENTIFIED VIA unix_socket;\n`,
+      `GRANT ALL PRIVILEGES ON *.* TO ${socketAccount} WITH GRANT OPTION;\n`,
       "CREATE USER IF NOT EXISTS 'root'@'%' ACCOUNT LOCK;\n",
       "ALTER USER 'root'@'%' IDENTIFIED BY '",
-      { ...password, as: 'sql' },
+      { ...password, encoding: 'sql' },
       "' ACCOUNT UNLOCK;\n",
       "GRANT ALL PRIVILEGES ON *.* TO 'root'@'%' WITH GRANT OPTION;\n",
     ],

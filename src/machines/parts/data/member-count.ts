@@ -1,24 +1,27 @@
-import type { Scope } from '../../engine/scope.ts';
-import type { Child, Files } from '../../engine/child.ts';
-import { optional, type NotWanted } from '../optional.ts';
-import { countText } from '../pods/members.ts';
-import { membersIn } from '../pods/stateful-set.ts';
-import { configFiles } from './config.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/child.ts';
+import { optionalResource, type DisabledReason } from '../optional.ts';
+import { formatMemberCount } from '../pods/members.ts';
+import { memberCountToPublish } from '../pods/stateful-set.ts';
+import { configSecret } from './config.ts';
 
 /** How many are to be members of a cluster, which each reads by itself: another number restarts nobody. */
-export function memberCount<Spec>(part: {
+export function memberCountSecret<Spec>(options: {
   readonly id: string;
   /** The StatefulSet whose Pods they are. */
-  readonly of: Parameters<typeof membersIn<Spec>>[1];
-  readonly isCluster: (spec: Spec) => boolean;
+  readonly statefulSet: Parameters<typeof memberCountToPublish<Spec>>[1];
+  readonly isClustered: (spec: Spec) => boolean;
   /** Why there is none, where there is no cluster. */
-  readonly alone: NotWanted;
+  readonly whenStandalone: DisabledReason;
   /** Other files that the members read while they run. */
-  readonly files?: (scope: Scope<Spec>) => Files;
-}): Child<Spec> {
-  const { id, of, isCluster, alone, files } = part;
-  return optional(
-    configFiles<Spec>({ id, files: (scope) => ({ count: [countText(membersIn(scope, of))], ...files?.(scope) }) }),
-    (scope) => (isCluster(scope.cr.spec) ? undefined : alone),
+  readonly files?: (scope: RenderContext<Spec>) => FileTemplates;
+}): ManagedResource<Spec> {
+  const { id, statefulSet, isClustered, whenStandalone, files } = options;
+  return optionalResource(
+    configSecret<Spec>({
+      id,
+      files: (scope) => ({ count: [formatMemberCount(memberCountToPublish(scope, statefulSet))], ...files?.(scope) }),
+    }),
+    (scope) => (isClustered(scope.cr.spec) ? undefined : whenStandalone),
   );
 }

@@ -1,15 +1,21 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { conditionOf, isReady, namespace, testCloud, type TestCloud } from '../../../../test/support/cloud.ts';
-import { clusterOf } from '../../../../test/support/clusters.ts';
+import {
+  conditionOf,
+  isReady,
+  namespace,
+  createTestCluster,
+  type TestCluster,
+} from '../../../../test/support/cloud.ts';
+import { clusteredSpecByKind } from '../../../../test/support/clusters.ts';
 import { mentioning } from '../../../../test/support/messages.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
 
-const mine = 'quay.io/openstack.kolla';
-let cloud: TestCloud;
+const registry = 'quay.io/openstack.kolla';
+let cloud: TestCluster;
 let operator: { kill(): void };
 beforeEach(async () => {
-  cloud = await testCloud();
+  cloud = await createTestCluster();
   operator = await cloud.start();
 });
 afterEach(() => {
@@ -17,53 +23,63 @@ afterEach(() => {
   cloud.world.stop();
 });
 
-const isUp = (kind: string): boolean => isReady(cloud.cr(kind, 'a'));
-const stalled = (kind: string) => conditionOf(cloud.cr(kind, 'a'), 'Stalled');
-const isRefused = (kind: string): boolean => stalled(kind)?.reason === 'IncompatibleRelease';
-const set = () => cloud.get(Builtin.StatefulSet, 'a');
+const isResourceReady = (kind: string): boolean => isReady(cloud.cr(kind, 'a'));
+const stalledCondition = (kind: string) => conditionOf(cloud.cr(kind, 'a'), 'Stalled');
+const isRejected = (kind: string): boolean => stalledCondition(kind)?.reason === 'IncompatibleRelease';
+const statefulSet = () => cloud.get(Builtin.StatefulSet, 'a');
 
 describe.each([
-  { kind: 'MariaDB', now: `${mine}/mariadb-server:2025.1-x`, before: `${mine}/mariadb-server:2024.2-x` },
-  { kind: 'RabbitMQ', now: `${mine}/rabbitmq:4.1.3`, before: `${mine}/rabbitmq:4.0.9` },
-])('an older image of $kind on newer data', ({ kind, now, before }) => {
+  { kind: 'MariaDB', newer: `${registry}/mariadb-server:2025.1-x`, older: `${registry}/mariadb-server:2024.2-x` },
+  { kind: 'RabbitMQ', newer: `${registry}/rabbitmq:4.1.3`, older: `${registry}/rabbitmq:4.0.9` },
+])('an older image of $kind on newer data', ({ kind, newer, older }) => {
   beforeEach(async () => {
-    await cloud.apply(kind, 'a', { image: now });
-    expect(await cloud.clock.until(() => isUp(kind), 600_000)).toBe(true);
+    await cloud.apply(kind, 'a', { image: newer });
+    expect(await cloud.clock.advanceUntil(() => isResourceReady(kind), 600_000)).toBe(true);
   });
 
   it('is refused with what to write, and what runs goes on', async () => {
-    const running = set()?.metadata.generation;
-    await cloud.apply(kind, 'a', { image: before });
-    expect(await cloud.clock.until(() => isRefused(kind), 10_000)).toBe(true);
-    const last = /:([0-9]+\.[0-9]+)/.exec(now)![1]!;
-    expect(stalled(kind)?.message).toEqual(mentioning('PersistentVolumeClaim/data-a-0', 'spec.image', last));
+    const generation = statefulSet()?.metadata.generation;
+    await cloud.apply(kind, 'a', { image: older });
+    expect(await cloud.clock.advanceUntil(() => isRejected(kind), 10_000)).toBe(true);
+    const requiredVersion = /:([0-9]+\.[0-9]+)/.exec(newer)![1]!;
+    expect(stalledCondition(kind)?.message).toEqual(
+      mentioning('PersistentVolumeClaim/data-a-0', 'spec.image', requiredVersion),
+    );
     await cloud.clock.advance(600_000);
-    expect(set()?.metadata.generation).toBe(running);
-    await cloud.apply(kind, 'a', { image: now });
-    expect(await cloud.clock.until(() => isUp(kind), 10_000)).toBe(true);
+    expect(statefulSet()?.metadata.generation).toBe(generation);
+    await cloud.apply(kind, 'a', { image: newer });
+    expect(await cloud.clock.advanceUntil(() => isResourceReady(kind), 10_000)).toBe(true);
   });
 
   it('is refused also to a new resource that takes the data back', async () => {
     await cloud.admin.delete(cloud.typeOf(kind), { namespace, name: 'a' });
-    expect(await cloud.clock.until(() => cloud.cr(kind, 'a') === undefined && set() === undefined, 600_000)).toBe(true);
-    await cloud.apply(kind, 'a', { image: before });
-    expect(await cloud.clock.until(() => isRefused(kind), 10_000)).toBe(true);
-    expect(set()).toBeUndefined();
+    expect(
+      await cloud.clock.advanceUntil(() => cloud.cr(kind, 'a') === undefined && statefulSet() === undefined, 600_000),
+    ).toBe(true);
+    await cloud.apply(kind, 'a', { image: older });
+    expect(await cloud.clock.advanceUntil(() => isRejected(kind), 10_000)).toBe(true);
+    expect(statefulSet()).toBeUndefined();
   });
 });
 
 describe.each([
   {
     kind: 'MariaDB',
-    older: `${mine}/mariadb-server:10.11`,
-    newer: `${mine}/mariadb-server:11.8`,
+    older: `${registry}/mariadb-server:10.11`,
+    newer: `${registry}/mariadb-server:11.8`,
     checkpoint: 'a-root-password',
   },
-  { kind: 'RabbitMQ', older: `${mine}/rabbitmq:4.0.9`, newer: `${mine}/rabbitmq:4.1.3`, checkpoint: 'a-credentials' },
+  {
+    kind: 'RabbitMQ',
+    older: `${registry}/rabbitmq:4.0.9`,
+    newer: `${registry}/rabbitmq:4.1.3`,
+    checkpoint: 'a-credentials',
+  },
 ])('reverting the image of $kind during a rollout', ({ kind, older, newer, checkpoint }) => {
-  const runs = (object: KubeObject | undefined, image: string) =>
+  const usesImage = (object: KubeObject | undefined, image: string) =>
     JSON.stringify(object?.['spec'] ?? {}).includes(`"${image}"`);
-  const specOf = (members: number) => (members === 1 ? {} : { ...clusterOf[kind]!(members), spread: 'Preferred' });
+  const specOf = (members: number) =>
+    members === 1 ? {} : { ...clusteredSpecByKind[kind]!(members), spread: 'Preferred' };
   async function deploy(members: number, image: string): Promise<void> {
     await cloud.apply(kind, 'a', { ...specOf(members), image });
     await cloud.clock.advance(300_000);
@@ -71,34 +87,36 @@ describe.each([
 
   it.each([1, 3])('is rejected once a Pod has started the new version, with %i replicas', async (members) => {
     await deploy(members, older);
-    cloud.world.behave((pod) => runs(pod, newer) && pod.metadata.name === 'a-0', { neverReady: true });
+    cloud.world.overridePodBehavior((pod) => usesImage(pod, newer) && pod.metadata.name === 'a-0', {
+      neverReady: true,
+    });
     await deploy(members, newer);
     await deploy(members, older);
-    expect(isRefused(kind)).toBe(true);
-    expect(runs(set(), newer)).toBe(true);
+    expect(isRejected(kind)).toBe(true);
+    expect(usesImage(statefulSet(), newer)).toBe(true);
   });
 
   it.each([1, 3])('is accepted if the new image could not be pulled, with %i replicas', async (members) => {
     await deploy(members, older);
-    cloud.world.behave((pod) => runs(pod, newer), { imageMissing: true });
+    cloud.world.overridePodBehavior((pod) => usesImage(pod, newer), { imageMissing: true });
     await deploy(members, newer);
-    expect(isUp(kind)).toBe(false);
+    expect(isResourceReady(kind)).toBe(false);
     await deploy(members, older);
-    expect(isUp(kind) && runs(set(), older)).toBe(true);
+    expect(isResourceReady(kind) && usesImage(statefulSet(), older)).toBe(true);
   });
 
   it('is rejected if the operator was down while the new version ran, and the StatefulSet is gone', async () => {
     await deploy(1, older);
     cloud.world.api.store.subscribe(Builtin.StatefulSet, ({ object }) => {
-      if (runs(object, newer)) operator.kill();
+      if (usesImage(object, newer)) operator.kill();
     });
     await deploy(1, newer);
     await cloud.admin.delete(Builtin.StatefulSet, { namespace, name: 'a' });
     await deploy(1, older);
     operator = await cloud.start();
     await cloud.clock.advance(60_000);
-    expect(isRefused(kind)).toBe(true);
-    expect(set()).toBeUndefined();
+    expect(isRejected(kind)).toBe(true);
+    expect(statefulSet()).toBeUndefined();
   });
 
   it('is rejected after member 0 has lost its volume', async () => {
@@ -106,7 +124,7 @@ describe.each([
     await deploy(0, newer);
     await cloud.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-a-0' });
     await deploy(3, older);
-    expect(isRefused(kind)).toBe(true);
+    expect(isRejected(kind)).toBe(true);
     expect(cloud.get(Builtin.Pod, 'a-1')).toBeUndefined();
   });
 
@@ -124,20 +142,21 @@ describe.each([
     await deploy(3, older);
     operator = await cloud.start();
     await cloud.clock.advance(60_000);
-    expect(isRefused(kind)).toBe(true);
-    expect(runs(set(), newer)).toBe(true);
+    expect(isRejected(kind)).toBe(true);
+    expect(usesImage(statefulSet(), newer)).toBe(true);
   });
 });
 
 it.each([
-  { what: 'of the same version', image: `${mine}/mariadb-server:11.4.1` },
-  { what: 'of a later one', image: `${mine}/mariadb-server:11.8.2` },
-  { what: 'that does not say its version', image: `${mine}/mariadb-server:mine` },
-  { what: 'that says the release of OpenStack instead', image: `${mine}/mariadb-server:2025.1-x` },
+  { what: 'of the same version', image: `${registry}/mariadb-server:11.4.1` },
+  { what: 'of a later one', image: `${registry}/mariadb-server:11.8.2` },
+  { what: 'that does not say its version', image: `${registry}/mariadb-server:mine` },
+  { what: 'that says the release of OpenStack instead', image: `${registry}/mariadb-server:2025.1-x` },
 ])('an image $what is rolled out', async ({ image }) => {
-  await cloud.apply('MariaDB', 'a', { image: `${mine}/mariadb-server:11.4.9` });
-  expect(await cloud.clock.until(() => isUp('MariaDB'), 600_000)).toBe(true);
+  await cloud.apply('MariaDB', 'a', { image: `${registry}/mariadb-server:11.4.9` });
+  expect(await cloud.clock.advanceUntil(() => isResourceReady('MariaDB'), 600_000)).toBe(true);
   await cloud.apply('MariaDB', 'a', { image });
-  const isIt = () => JSON.stringify(set()?.['spec']).includes(`"${image}"`) && isUp('MariaDB');
-  expect(await cloud.clock.until(isIt, 600_000)).toBe(true);
+  const isRolledOut = () =>
+    JSON.stringify(statefulSet()?.['spec']).includes(`"${image}"`) && isResourceReady('MariaDB');
+  expect(await cloud.clock.advanceUntil(isRolledOut, 600_000)).toBe(true);
 });

@@ -1,66 +1,80 @@
 import type { V1Probe } from '@kubernetes/client-node';
-import type { Child } from '../../engine/child.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { budget } from '../pods/budget.ts';
-import { little, type Mount, type Program } from '../pods/pod-spec.ts';
-import { memberCount } from './member-count.ts';
-import { transportOf } from './transport.ts';
+import type { ManagedResource } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import { podDisruptionBudget } from '../pods/budget.ts';
+import { minimalResourceRequests, type ContainerMount, type ContainerOptions } from '../pods/pod-spec.ts';
+import { memberCountSecret } from './member-count.ts';
+import { transportSecretName } from './transport.ts';
 
 /** A database of OVN. */
-export interface Database<Spec> {
+export interface OvnDatabase<Spec> {
   /** Of its StatefulSet. */
   readonly id: string;
   readonly port: number;
   readonly schema: string;
   /** `ovnnb`: beginning of its files. */
-  readonly file: string;
+  readonly filePrefix: string;
   /** `OVN_Northbound`. */
   readonly name: string;
   readonly replicas: (spec: Spec) => number;
 }
 
-export const leaving = 'by itself';
+export const raftScaleDownMode = 'by itself';
 
 /** What a cluster of members has besides: how many they are, which each reads by itself, and what may be evicted at once. */
-export function raftParts<Spec>(database: Database<Spec>, isCluster: (spec: Spec) => boolean): readonly Child<Spec>[] {
+export function raftClusterResources<Spec>(
+  database: OvnDatabase<Spec>,
+  isClustered: (spec: Spec) => boolean,
+): readonly ManagedResource<Spec>[] {
   const { id, replicas } = database;
-  const alone = { reason: 'NotNeeded', message: 'Raft clustering is disabled' };
+  const whenStandalone = { reason: 'NotNeeded', message: 'Raft clustering is disabled' };
   return [
-    memberCount<Spec>({ id: `${id}-members`, of: { id, replicas, leaving }, isCluster, alone }),
-    budget<Spec>({ of: id, replicas, areMembers: true }),
+    memberCountSecret<Spec>({
+      id: `${id}-members`,
+      statefulSet: { id, replicas, scaleDownMode: raftScaleDownMode },
+      isClustered,
+      whenStandalone,
+    }),
+    podDisruptionBudget<Spec>({ workloadId: id, replicas, isQuorumCluster: true }),
   ];
 }
 
 /** The Pod of a member, besides what a single one has. */
-export function raftMember<Spec>(
-  database: Database<Spec>,
-): Pick<Program, 'command' | 'startup' | 'readiness' | 'preStop' | 'requests'> {
+export function raftMemberContainer<Spec>(
+  database: OvnDatabase<Spec>,
+): Pick<ContainerOptions, 'command' | 'startup' | 'readiness' | 'preStop' | 'requests'> {
   return {
     command: ['bash', '-ec', memberScript(database)],
     // It may wait for the others as long as it takes.
-    startup: { ...isMember(database), periodSeconds: 3, failureThreshold: 86_400 },
-    readiness: { ...isMember(database), periodSeconds: 5, failureThreshold: 2 },
+    startup: { ...raftMembershipProbe(database), periodSeconds: 3, failureThreshold: 86_400 },
+    readiness: { ...raftMembershipProbe(database), periodSeconds: 5, failureThreshold: 2 },
     // A leader that is told so names the next one; by SIGTERM it just ends, and clients back off while there is none.
-    preStop: ['sh', '-c', `ovs-appctl --timeout=5 -t /run/ovn/${database.file}_db.ctl exit || true`],
+    preStop: ['sh', '-c', `ovs-appctl --timeout=5 -t /run/ovn/${database.filePrefix}_db.ctl exit || true`],
     // It has to be heard each second, also while the Pods of a lost node load beside it.
-    requests: { ...little, cpu: '100m' },
+    requests: { ...minimalResourceRequests, cpu: '100m' },
   };
 }
 
-export function raftMounts<Spec>(scope: Scope<Spec>, { id }: Database<Spec>): readonly Mount[] {
-  return [{ at: '/etc/ovn-members', secret: childName(scope, `${id}-members`) }, ovnCredentials(scope)];
+export function raftMemberMounts<Spec>(
+  scope: RenderContext<Spec>,
+  { id }: OvnDatabase<Spec>,
+): readonly ContainerMount[] {
+  return [
+    { path: '/etc/ovn-members', secret: managedResourceName(scope, `${id}-members`) },
+    ovnCertificateMount(scope),
+  ];
 }
 
-const credentials = '/etc/ovn-transport';
+const certificateDirectory = '/etc/ovn-transport';
 
 /** Who may speak to the databases, and who they are. */
-export function ovnCredentials<Spec>(scope: Scope<Spec>): Mount {
-  return { at: credentials, secret: transportOf(scope) };
+export function ovnCertificateMount<Spec>(scope: RenderContext<Spec>): ContainerMount {
+  return { path: certificateDirectory, secret: transportSecretName(scope) };
 }
 
 /** The same as options of every program of OVN, from wherever its files are. */
-export function shown(at = credentials): readonly string[] {
-  return [`--private-key=${at}/tls.key`, `--certificate=${at}/tls.crt`, `--ca-cert=${at}/ca.crt`];
+export function ovnTlsArgs(directory = certificateDirectory): readonly string[] {
+  return [`--private-key=${directory}/tls.key`, `--certificate=${directory}/tls.crt`, `--ca-cert=${directory}/ca.crt`];
 }
 
 /**
@@ -68,13 +82,13 @@ export function shown(at = credentials): readonly string[] {
  * command that prints the database's schema version. A conversion to an older schema deletes the newer tables and columns,
  * and ovsdb-server can serve any schema, so an older image leaves the database as it is.
  */
-export function isNotNewerThan(schema: string, printVersion: string): string {
+export function schemaNotNewerShellTest(schema: string, printVersion: string): string {
   return `{ ${printVersion} && ovsdb-tool schema-version ${schema}; } | sort --check=quiet --version-sort`;
 }
 
 /** It belongs to a cluster with a leader: a server that has lost the others goes on answering. */
-function isMember<Spec>({ name, file }: Database<Spec>): V1Probe {
-  const script = `said=$(ovs-appctl -t /run/ovn/${file}_db.ctl cluster/status ${name} 2>&1) || { echo "The database server has not started yet. It may be waiting for the other Raft members."; exit 1; }
+function raftMembershipProbe<Spec>({ name, filePrefix }: OvnDatabase<Spec>): V1Probe {
+  const script = `said=$(ovs-appctl -t /run/ovn/${filePrefix}_db.ctl cluster/status ${name} 2>&1) || { echo "The database server has not started yet. It may be waiting for the other Raft members."; exit 1; }
 grep -q '^Status: cluster member' <<<"$said" && ! grep -q '^Leader: unknown' <<<"$said" || { grep -E '^(Status|Leader):' <<<"$said"; exit 1; }`;
   return { exec: { command: ['bash', '-c', script] }, timeoutSeconds: 5 };
 }
@@ -83,8 +97,8 @@ grep -q '^Status: cluster member' <<<"$said" && ! grep -q '^Leader: unknown' <<<
  * A member joins the cluster that there is. Only the first may begin one, and only when all others have said that they know
  * of none: with a volume that was lost it would else begin a second. One that was alone becomes a cluster with what it has.
  */
-function memberScript<Spec>({ file, schema, name, port }: Database<Spec>): string {
-  return `file=/var/lib/openvswitch/${file}.db name=${name} run=/run/ovn/${file}_db
+function memberScript<Spec>({ filePrefix, schema, name, port }: OvnDatabase<Spec>): string {
+  return `file=/var/lib/openvswitch/${filePrefix}.db name=${name} run=/run/ovn/${filePrefix}_db
 set=\${HOSTNAME%-*} own=\${HOSTNAME##*-} tls=/etc/ovn-transport
 domain=$(sed -n 's/^search \\([^ ]*\\).*/\\1/p' /etc/resolv.conf)
 count() { cat /etc/ovn-members/count; }
@@ -95,7 +109,7 @@ until [ -f "$file" ] || [ "$own" -lt "$(count)" ]; do sleep 2; done
 # The cluster that a member knows, or nothing; fails where it does not answer.
 cluster_of() {
   local said
-  said=$(ovsdb-client ${shown().join(' ')} --timeout=3 --no-headings --format=csv --data=bare dump "ssl:$set-$1.$set.$domain:${port}" _Server Database cid name) || return 1
+  said=$(ovsdb-client ${ovnTlsArgs().join(' ')} --timeout=3 --no-headings --format=csv --data=bare dump "ssl:$set-$1.$set.$domain:${port}" _Server Database cid name) || return 1
   sed -n "s/^00000000-0000-0000-0000-000000000000,//; s/,$name\\$//p" <<<"$said"
 }
 is_known() { for other in $(others); do [ -z "$(cluster_of "$other" 2>/dev/null)" ] || return 0; done; return 1; }
@@ -140,7 +154,7 @@ may_leave() {
   set +e -o pipefail
   until ctl cluster/status "$name" 2>/dev/null | grep -q 'Status: cluster member'; do sleep 1; done
   if [ "$(ovsdb-client needs-conversion "unix:$run.sock" ${schema})" = yes ] &&
-    ${isNotNewerThan(schema, 'ovsdb-client get-schema-version "unix:$run.sock" "$name"')}; then
+    ${schemaNotNewerShellTest(schema, 'ovsdb-client get-schema-version "unix:$run.sock" "$name"')}; then
     ovsdb-client convert "unix:$run.sock" ${schema}
   fi
   until forget; may_leave; do sleep 5; done

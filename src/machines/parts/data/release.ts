@@ -1,38 +1,48 @@
-import type { Scope } from '../../engine/scope.ts';
-import type { Blocked } from '../pods/job.ts';
-import { releaseBeforeRestore, releaseFor, releaseOn, releases, releasesAfter, type Imaged } from './releases.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import type { BlockedResult } from '../pods/job.ts';
+import {
+  releaseBeforeRestore,
+  desiredRelease,
+  schemaRelease,
+  supportedReleases,
+  allowedUpgradeTargets,
+  type ImageSpec,
+} from './releases.ts';
 
 /** Why the image of this resource may not be rolled out on the recorded schema; undefined when it may. */
-export function refusedRelease<Spec extends Imaged>(scope: Scope<Spec>, image: string): Blocked | undefined {
-  const wanted = releaseFor(scope);
-  const have = releaseOn(scope.record);
-  const by = { kind: scope.kind, name: scope.name };
-  const refuse = (message: string): Blocked => ({
-    blocked: { stalled: true, reason: 'IncompatibleRelease', message, by },
+export function checkReleaseCompatibility<Spec extends ImageSpec>(
+  scope: RenderContext<Spec>,
+  image: string,
+): BlockedResult | undefined {
+  const desired = desiredRelease(scope);
+  const current = schemaRelease(scope.checkpoint);
+  const involvedObject = { kind: scope.kind, name: scope.name };
+  const reject = (message: string): BlockedResult => ({
+    blocked: { stalled: true, reason: 'IncompatibleRelease', message, involvedObject },
   });
-  if (releases[wanted] === undefined) {
-    const known = Object.keys(releases).join(', ');
-    return refuse(
-      `Release ${wanted} (image ${image}) is not supported by this operator version. Supported releases: ${known}`,
+  if (supportedReleases[desired] === undefined) {
+    const supported = Object.keys(supportedReleases).join(', ');
+    return reject(
+      `Release ${desired} (image ${image}) is not supported by this operator version. Supported releases: ${supported}`,
     );
   }
   // A backup can be older than the data that it replaced, so only upgrades are restricted.
-  const previous = releaseBeforeRestore(scope.record);
-  if (previous !== undefined && wanted > previous && !releasesAfter(previous).includes(wanted)) {
-    return refuse(
-      `the database was at release ${previous} before the restore and cannot be upgraded directly to ${wanted}; set ` +
-        `spec.release to ${releasesAfter(previous).join(' or ')} first. If the backup has a later release, annotate the ` +
-        `MariaDB with openstack.k8s.io/accept-data=${scope.record.dataID}=restored:RELEASE`,
+  const previous = releaseBeforeRestore(scope.checkpoint);
+  if (previous !== undefined && desired > previous && !allowedUpgradeTargets(previous).includes(desired)) {
+    return reject(
+      `the database was at release ${previous} before the restore and cannot be upgraded directly to ${desired}; set ` +
+        `spec.release to ${allowedUpgradeTargets(previous).join(' or ')} first. If the backup has a later release, annotate the ` +
+        `MariaDB with openstack.k8s.io/accept-data=${scope.checkpoint.dataID}=restored:RELEASE`,
     );
   }
-  if (have === undefined || wanted === have) return undefined;
-  if (wanted < have)
-    return refuse(
-      `Release ${wanted} (image ${image}) is incompatible with the database schema of release ${have}. Set spec.release to ${have}, or restore a backup taken on ${wanted} into a new control plane with the same name`,
+  if (current === undefined || desired === current) return undefined;
+  if (desired < current)
+    return reject(
+      `Release ${desired} (image ${image}) is incompatible with the database schema of release ${current}. Set spec.release to ${current}, or restore a backup taken on ${desired} into a new control plane with the same name`,
     );
-  const next = releasesAfter(have);
-  if (next.includes(wanted)) return undefined;
-  return refuse(
-    `A direct upgrade from release ${have} to ${wanted} is not supported. Set spec.release to ${next.join(' or ')} first`,
+  const upgradeTargets = allowedUpgradeTargets(current);
+  if (upgradeTargets.includes(desired)) return undefined;
+  return reject(
+    `A direct upgrade from release ${current} to ${desired} is not supported. Set spec.release to ${upgradeTargets.join(' or ')} first`,
   );
 }

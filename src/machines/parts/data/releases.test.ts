@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { scopeWith } from '../../../../test/support/scope.ts';
-import { releaseFor, releaseInTag, releases, standardRelease } from './releases.ts';
+import { createRenderContext } from '../../../../test/support/scope.ts';
+import { desiredRelease, releaseInImageTag, supportedReleases, defaultRelease } from './releases.ts';
 
 describe('releaseInTag', () => {
   it.each([
@@ -16,35 +16,39 @@ describe('releaseInTag', () => {
     { image: 'keystone:2025.10' },
     { image: 'keystone:20251' },
   ])('of $image is $release', ({ image, release }) => {
-    expect(releaseInTag(image)).toBe(release);
+    expect(releaseInImageTag(image)).toBe(release);
   });
 });
 
 describe('releaseFor', () => {
-  const ran = { api: 'mirror/keystone:2025.1-ubuntu-noble' };
+  const deployedImages = { api: 'mirror/keystone:2025.1-ubuntu-noble' };
 
   it.each([
-    { what: 'the standard where nothing is yet', is: standardRelease },
-    { what: 'what the spec says', spec: { release: '2025.2' }, record: { release: '2025.1' }, is: '2025.2' },
-    { what: 'that of the image', spec: { image: 'k:2026.2-x' }, record: { release: '2025.1' }, is: '2026.2' },
+    { what: 'the standard where nothing is yet', expected: defaultRelease },
+    { what: 'what the spec says', spec: { release: '2025.2' }, record: { release: '2025.1' }, expected: '2025.2' },
+    { what: 'that of the image', spec: { image: 'k:2026.2-x' }, record: { release: '2025.1' }, expected: '2026.2' },
     {
       what: 'that of the schema',
       spec: { image: 'k@sha256:00' },
-      record: { release: '2025.2', completed: ran },
-      is: '2025.2',
+      record: { release: '2025.2', completed: deployedImages },
+      expected: '2025.2',
     },
-    { what: 'that of what ran', record: { completed: ran }, is: '2025.1' },
-    { what: 'that of what ran where the data is new', record: { release: '', completed: ran }, is: '2025.1' },
+    { what: 'that of what ran', record: { completed: deployedImages }, expected: '2025.1' },
+    {
+      what: 'that of what ran where the data is new',
+      record: { release: '', completed: deployedImages },
+      expected: '2025.1',
+    },
     {
       what: 'the standard where an image of no release ran',
       record: { completed: { api: 'k:latest' } },
-      is: standardRelease,
+      expected: defaultRelease,
     },
-  ])('is $what', ({ spec = {}, record = {}, is }) => {
-    expect(releaseFor(scopeWith({ spec, record }))).toBe(is);
+  ])('is $what', ({ spec = {}, record = {}, expected }) => {
+    expect(desiredRelease(createRenderContext({ spec, checkpoint: record }))).toBe(expected);
   });
 });
 
 it('a new cloud is of a release that is supported for long', () => {
-  expect(releases[standardRelease]?.slurp).toBe(true);
+  expect(supportedReleases[defaultRelease]?.slurp).toBe(true);
 });

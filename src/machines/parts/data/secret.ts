@@ -1,51 +1,61 @@
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
-import type { Child, Finding, Generator, Generators } from '../../engine/child.ts';
-import { conflictWith, isBelieved, objectFor } from '../../engine/ownership.ts';
-import { childName, hasDigest, isSeveral, type givenKeys, type Scope, type SecretView } from '../../engine/scope.ts';
-import type { SecretRef } from '../../engine/text.ts';
-import { differenceIn } from '../applied.ts';
-import { additionsIn, undone } from '../restored.ts';
+import type { ManagedResource, Observation, SecretGenerator, SecretGenerators } from '../../engine/child.ts';
+import { findOwnershipConflict, isTrustedSecret, buildManagedObject } from '../../engine/ownership.ts';
+import {
+  managedResourceName,
+  matchesSecretDigest,
+  hasMultipleRotationTargets,
+  type userSecretKeys,
+  type RenderContext,
+  type CachedSecret,
+} from '../../engine/scope.ts';
+import type { SecretValueRef } from '../../engine/text.ts';
+import { findObjectDifference } from '../applied.ts';
+import { detectForeignFields, correctDrift } from '../restored.ts';
 
 /** A random password of `length` characters (62 choices each: 22 are 130 bits). */
-export function password(length: number): Generator {
+export function passwordGenerator(length: number): SecretGenerator {
   return { make: 'password', length };
 }
 
 /** With `why`, the data is replaced now: `keys`, or all keys by default. With `wakeAt`, it is checked again at that time. */
-export interface Renewal {
-  readonly why?: string;
-  readonly keys?: Generators;
-  readonly wakeAt?: number;
+export interface SecretRenewal {
+  readonly reason?: string;
+  readonly keys?: SecretGenerators;
+  readonly requeueAt?: number;
 }
 
 /** Hides a pending rotation request from a child that cannot act on it yet. The request stays pending. */
-export function withoutRotationRequest<Spec>(scope: Scope<Spec>): Scope<Spec> {
-  return { ...scope, asked: (annotation) => (annotation === 'rotate' ? undefined : scope.asked(annotation)) };
+export function withoutRotationRequest<Spec>(scope: RenderContext<Spec>): RenderContext<Spec> {
+  return {
+    ...scope,
+    pendingRequest: (annotation) => (annotation === 'rotate' ? undefined : scope.pendingRequest(annotation)),
+  };
 }
 
-interface Generated<Spec> {
+interface GeneratedSecretOptions<Spec> {
   readonly id: string;
-  readonly keys: Generators | ((spec: Spec, scope: Scope<Spec>) => Generators);
+  readonly keys: SecretGenerators | ((spec: Spec, scope: RenderContext<Spec>) => SecretGenerators);
   /** Not wanted with this spec: the user gave a Secret instead. */
-  readonly unless?: (spec: Spec) => boolean;
+  readonly isUnused?: (spec: Spec) => boolean;
   /**
    * Where losing it means losing what it opens: it is made only while nothing has been built on it. The answer names
    * the evidence that something has been.
    */
-  readonly irreplaceable?: (scope: Scope<Spec>) => string | undefined;
+  readonly findDependentData?: (scope: RenderContext<Spec>) => string | undefined;
   /** Data is encrypted with it: another value that somebody writes is not taken over before a person has said that it is right. */
-  readonly seals?: true;
+  readonly encryptsData?: true;
   /** Decides whether to replace data that is outdated or damaged. */
-  readonly renewal?: (scope: Scope<Spec>) => Renewal;
+  readonly renewal?: (scope: RenderContext<Spec>) => SecretRenewal;
   /** What to write in `openstack.k8s.io/rotate`, and, where it also goes by the clock, every how many hours. */
   readonly rotate?: {
-    readonly as: string;
+    readonly target: string;
     readonly everyHours?: (spec: Spec) => number;
     /** Why it would change nothing, where a person has given what is used instead. */
-    readonly unless?: (spec: Spec) => string | undefined;
+    readonly noEffectReason?: (spec: Spec) => string | undefined;
     /** See `Child.rotationRestarts`. */
-    readonly restarts?: Child<Spec>['rotationRestarts'];
+    readonly restarts?: ManagedResource<Spec>['rotationRestarts'];
     /** Those of the keys that are made anew; all of them by default. */
     readonly keys?: readonly string[];
     /** Other keys that can be rotated on request. Each of them is a rotation target with the name of the key. */
@@ -57,173 +67,200 @@ interface Generated<Spec> {
  * A Secret with random data, kept until it is rotated. Lost, it is made anew, unless it cannot be replaced; changed
  * by somebody, that is reported. It outlives its resource.
  */
-export function generated<Spec>(part: Generated<Spec>): Child<Spec> {
-  const child: Child<Spec> = {
-    id: part.id,
+export function generatedSecret<Spec>(options: GeneratedSecretOptions<Spec>): ManagedResource<Spec> {
+  const resource: ManagedResource<Spec> = {
+    id: options.id,
     type: Builtin.Secret,
     verb: 'generate',
     holds: 'data',
-    ...(part.rotate === undefined ? {} : { rotates: [part.rotate.as, ...(part.rotate.separateKeys ?? [])] }),
-    rotationRestarts: part.rotate?.restarts,
-    nameIn: (scope) => childName(scope, part.id),
-    look: (scope) => lookGenerated(scope, part, child),
+    ...(options.rotate === undefined
+      ? {}
+      : { rotationTargets: [options.rotate.target, ...(options.rotate.separateKeys ?? [])] }),
+    rotationRestarts: options.rotate?.restarts,
+    name: (scope) => managedResourceName(scope, options.id),
+    observe: (scope) => observeGeneratedSecret(scope, options, resource),
   };
-  return child;
+  return resource;
 }
 
-function lookGenerated<Spec>(scope: Scope<Spec>, part: Generated<Spec>, child: Child<Spec>): Finding {
-  const name = child.nameIn(scope);
-  const by = { kind: 'Secret', name };
-  if (part.unless?.(scope.cr.spec) === true) {
+function observeGeneratedSecret<Spec>(
+  scope: RenderContext<Spec>,
+  options: GeneratedSecretOptions<Spec>,
+  resource: ManagedResource<Spec>,
+): Observation {
+  const name = resource.name(scope);
+  const involvedObject = { kind: 'Secret', name };
+  if (options.isUnused?.(scope.cr.spec) === true) {
     const message = `Secret/${name} is not needed`;
-    return { is: 'ready', settled: true, reason: 'NotNeeded', message, by, ...declinedRotation(scope, part, name) };
+    return {
+      health: 'ready',
+      completed: true,
+      reason: 'NotNeeded',
+      message,
+      involvedObject,
+      ...declinedRotation(scope, options, name),
+    };
   }
-  const keys = typeof part.keys === 'function' ? part.keys(scope.cr.spec, scope) : part.keys;
-  const object = objectFor(scope, child, child.id);
-  const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) as SecretView | undefined;
+  const keys = typeof options.keys === 'function' ? options.keys(scope.cr.spec, scope) : options.keys;
+  const object = buildManagedObject(scope, resource, resource.id);
+  const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) as CachedSecret | undefined;
   if (live === undefined) {
-    const known = Object.keys(keys).some((key) => `${part.id}/${key}` in scope.record.digests);
-    const evidence = part.irreplaceable?.(scope);
+    const existedBefore = Object.keys(keys).some((key) => `${options.id}/${key}` in scope.checkpoint.digests);
+    const evidence = options.findDependentData?.(scope);
     if (evidence !== undefined) {
       return {
-        is: 'lost',
-        settled: false,
+        health: 'lost',
+        completed: false,
         stalled: true,
         reason: 'SecretLost',
         message:
           `Secret/${name} is missing and cannot be regenerated, because ${evidence}. ` +
           `Restore the Secret from a backup. Required keys: ${Object.keys(keys).join(', ')}`,
-        by,
-        due: { verb: 'reclaim', type: Builtin.Secret, object },
+        involvedObject,
+        action: { verb: 'reclaim', type: Builtin.Secret, object },
         // What a person puts back may lack the labels by which it would be seen.
-        wakeAt: scope.now + 10_000,
+        requeueAt: scope.now + 10_000,
       };
     }
     return {
-      is: known ? 'lost' : 'absent',
-      settled: false,
-      reason: known ? 'SecretLost' : 'Absent',
-      message: `Secret/${name} ${known ? 'was deleted and will be regenerated' : 'does not exist yet'}`,
-      by,
-      due: { verb: 'generate', type: Builtin.Secret, object, keys, again: known },
+      health: existedBefore ? 'lost' : 'absent',
+      completed: false,
+      reason: existedBefore ? 'SecretLost' : 'Absent',
+      message: `Secret/${name} ${existedBefore ? 'was deleted and will be regenerated' : 'does not exist yet'}`,
+      involvedObject,
+      action: { verb: 'generate', type: Builtin.Secret, object, keys, isRecreation: existedBefore },
     };
   }
   if (live.metadata.deletionTimestamp !== undefined) {
-    return { is: 'absent', settled: false, reason: 'Terminating', message: `Secret/${name} is being deleted`, by };
-  }
-  const conflict = conflictWith(scope, child, live, object);
-  if (conflict !== undefined) return conflict;
-  const { why, keys: renewed = keys, wakeAt = Infinity } = part.renewal?.(scope) ?? {};
-  const missing = Object.keys(keys).find((key) => !hasKey(live, key, keys[key]));
-  if (missing !== undefined && why === undefined) {
     return {
-      is: 'failed',
-      settled: false,
+      health: 'absent',
+      completed: false,
+      reason: 'Terminating',
+      message: `Secret/${name} is being deleted`,
+      involvedObject,
+    };
+  }
+  const conflict = findOwnershipConflict(scope, resource, live, object);
+  if (conflict !== undefined) return conflict;
+  const { reason, keys: renewed = keys, requeueAt = Infinity } = options.renewal?.(scope) ?? {};
+  const missing = Object.keys(keys).find((key) => !hasKey(live, key, keys[key]));
+  if (missing !== undefined && reason === undefined) {
+    return {
+      health: 'failed',
+      completed: false,
       stalled: true,
       reason: 'KeyMissing',
       message: `Secret/${name} has no key '${missing}'. Restore the key, or delete the Secret so that the operator regenerates it`,
-      by,
+      involvedObject,
     };
   }
-  const unfit = live.unfit?.find((key) => isMade(keys, key));
-  if (unfit !== undefined && why === undefined) {
-    const message = `Secret/${name} was modified, and its key '${unfit}' ${keys['0']?.make === 'fernet' ? noFernetKey : noLine}`;
-    return { is: 'failed', settled: true, stalled: true, reason: 'SecretInvalid', message, by };
+  const invalidKey = live.invalidKeys?.find((key) => isGeneratedKey(keys, key));
+  if (invalidKey !== undefined && reason === undefined) {
+    const message = `Secret/${name} was modified, and its key '${invalidKey}' ${keys['0']?.make === 'fernet' ? invalidFernetKeyMessage : invalidValueMessage}`;
+    return { health: 'failed', completed: true, stalled: true, reason: 'SecretInvalid', message, involvedObject };
   }
-  const seen = noticed(scope, part.id, keys, name, live);
-  const self = `${scope.kind}/${scope.name}`;
+  const digestChanges = observeDigestChanges(scope, options.id, keys, name, live);
+  const resourceLabel = `${scope.kind}/${scope.name}`;
   // One that was made anew, while nothing was encrypted yet, is another, too; nobody else has written into that.
-  const isReplaced = part.seals === true && seen.notes !== undefined && live.rewritten !== undefined;
-  if (isReplaced && live.metadata.annotations?.[Annotation.allowAdoptionBy] !== self) {
+  const isReplaced =
+    options.encryptsData === true && digestChanges.events !== undefined && live.externallyModifiedAt !== undefined;
+  if (isReplaced && live.metadata.annotations?.[Annotation.allowAdoptionBy] !== resourceLabel) {
     const message =
       `The encryption key in Secret/${name} was modified. Existing data can be decrypted only with the previous key. Restore the Secret ` +
-      `from a backup. If the new key is correct, annotate Secret/${name} with ${Annotation.allowAdoptionBy}=${self}`;
-    return { is: 'failed', settled: true, stalled: true, reason: 'KeyReplaced', message, by };
+      `from a backup. If the new key is correct, annotate Secret/${name} with ${Annotation.allowAdoptionBy}=${resourceLabel}`;
+    return { health: 'failed', completed: true, stalled: true, reason: 'KeyReplaced', message, involvedObject };
   }
-  const rotation: Partial<Finding> | undefined =
-    why === undefined ? rotationDue(scope, part, keys, live) : { due: rotationOf(scope, live, renewed, why) };
-  const difference = differenceIn(live, object);
-  const additions = additionsIn(live, object);
+  const rotation: Partial<Observation> | undefined =
+    reason === undefined
+      ? planRotation(scope, options, keys, live)
+      : { action: rotateAction(scope, live, renewed, reason) };
+  const difference = findObjectDifference(live, object);
+  const extraFields = detectForeignFields(live, object);
   const uid = live.metadata.uid ?? '';
   const apply =
     difference === undefined
       ? undefined
       : ({ verb: 'apply', type: Builtin.Secret, object, uid, ...difference } as const);
-  const repair = undone(scope, child.type, live, additions, apply);
-  const due = rotation?.due ?? repair.due;
+  const repair = correctDrift(scope, resource.type, live, extraFields, apply);
+  const action = rotation?.action ?? repair.action;
   return {
-    is: 'ready',
-    settled: true,
+    health: 'ready',
+    completed: true,
     reason: 'Exists',
     message: `Secret/${name} exists`,
-    by,
-    ...(wakeAt === Infinity ? {} : { wakeAt }),
-    ...seen,
+    involvedObject,
+    ...(requeueAt === Infinity ? {} : { requeueAt }),
+    ...digestChanges,
     ...rotation,
     ...repair,
-    learned: { ...seen.learned, ...rotation?.learned },
-    ...(due === undefined ? {} : { due }),
+    checkpointPatch: { ...digestChanges.checkpointPatch, ...rotation?.checkpointPatch },
+    ...(action === undefined ? {} : { action }),
   };
 }
 
 /** Reports a request to rotate a Secret that the current spec does not use. */
-function declinedRotation<Spec>(scope: Scope<Spec>, { rotate }: Generated<Spec>, name: string): Partial<Finding> {
-  const asked = scope.asked('rotate');
-  if (asked === undefined || asked.split('=')[0] !== rotate?.as) return {};
-  const message = `The rotation request '${asked}' has no effect, because the current spec does not use Secret/${name}`;
+function declinedRotation<Spec>(
+  scope: RenderContext<Spec>,
+  { rotate }: GeneratedSecretOptions<Spec>,
+  name: string,
+): Partial<Observation> {
+  const request = scope.pendingRequest('rotate');
+  if (request === undefined || request.split('=')[0] !== rotate?.target) return {};
+  const message = `The rotation request '${request}' has no effect, because the current spec does not use Secret/${name}`;
   return {
-    learned: { handledRequests: { rotate: asked } },
-    notes: [{ type: 'Warning', reason: 'UnknownRotation', message }],
+    checkpointPatch: { handledRequests: { rotate: request } },
+    events: [{ type: 'Warning', reason: 'UnknownRotation', message }],
   };
 }
 
-function hasKey(live: SecretView, key: string, generator: Generator | undefined): boolean {
+function hasKey(live: CachedSecret, key: string, generator: SecretGenerator | undefined): boolean {
   if (generator?.make !== 'fernet') return live.digests[key] !== undefined;
   return Object.keys(live.digests).some((name) => /^[0-9]+$/.test(name));
 }
 
 /** Whether it is one of those that the operator makes, not something that somebody has put beside them. */
-function isMade(keys: Generators, key: string): boolean {
+function isGeneratedKey(keys: SecretGenerators, key: string): boolean {
   return key in keys || (keys['0']?.make === 'fernet' && /^[0-9]{1,9}$/.test(key));
 }
 
-const noLine = 'is empty or contains a line break. Store the value without a trailing newline, for example with printf';
-const noFernetKey =
+const invalidValueMessage =
+  'is empty or contains a line break. Store the value without a trailing newline, for example with printf';
+const invalidFernetKeyMessage =
   'is not a valid Fernet key. Generate one with `openssl rand -base64 32 | tr -- +/ -_`, and store it without a trailing newline';
 
 /** Not a key a Secret can have: beside the digests it tells which rotation they belong to. */
-const rotation = '@rotated';
+const rotationMarkerKey = '@rotated';
 
 /** Digests of what is there now, and a warning for each that is not what was written. */
-function noticed<Spec>(
-  scope: Scope<Spec>,
+function observeDigestChanges<Spec>(
+  scope: RenderContext<Spec>,
   id: string,
-  keys: Generators,
+  keys: SecretGenerators,
   name: string,
-  live: SecretView,
-): Partial<Finding> {
+  live: CachedSecret,
+): Partial<Observation> {
   // What somebody has put beside them is not remembered: the record has to fit on the Secret.
-  const made = Object.entries(live.digests).filter(([key]) => isMade(keys, key));
-  const digests = Object.fromEntries(made.map(([key, digest]) => [`${id}/${key}`, digest]));
-  const known = Object.entries(scope.record.digests).filter(
-    ([path]) => path.startsWith(`${id}/`) && !path.endsWith(rotation),
+  const generatedEntries = Object.entries(live.digests).filter(([key]) => isGeneratedKey(keys, key));
+  const digests = Object.fromEntries(generatedEntries.map(([key, digest]) => [`${id}/${key}`, digest]));
+  const recordedDigests = Object.entries(scope.checkpoint.digests).filter(
+    ([path]) => path.startsWith(`${id}/`) && !path.endsWith(rotationMarkerKey),
   );
-  const changed = known
+  const changed = recordedDigests
     .map(([path, digest]) => [path.slice(id.length + 1), digest] as const)
-    .filter(([key, digest]) => !isMade(keys, key) || !hasDigest(live, key, digest))
+    .filter(([key, digest]) => !isGeneratedKey(keys, key) || !matchesSecretDigest(live, key, digest))
     // A new value that no other client wrote was regenerated by the operator.
-    .filter(([key]) => live.rewritten !== undefined || live.digests[key] === undefined)
+    .filter(([key]) => live.externallyModifiedAt !== undefined || live.digests[key] === undefined)
     .map(([key]) => key);
-  const rotated = live.metadata.annotations?.[Annotation.rotatedAt];
-  const mark = `${id}/${rotation}`;
-  const byUs = rotated !== scope.record.digests[mark];
-  const gone = Object.fromEntries(known.map(([path]) => [path, undefined]));
+  const rotatedAt = live.metadata.annotations?.[Annotation.rotatedAt];
+  const markerPath = `${id}/${rotationMarkerKey}`;
+  const isRotatedByOperator = rotatedAt !== scope.checkpoint.digests[markerPath];
+  const clearedDigests = Object.fromEntries(recordedDigests.map(([path]) => [path, undefined]));
   return {
-    learned: { digests: { ...gone, ...digests, [mark]: rotated } },
-    ...(changed.length === 0 || byUs
+    checkpointPatch: { digests: { ...clearedDigests, ...digests, [markerPath]: rotatedAt } },
+    ...(changed.length === 0 || isRotatedByOperator
       ? {}
       : {
-          notes: [
+          events: [
             {
               type: 'Warning',
               reason: 'SecretChanged',
@@ -234,111 +271,143 @@ function noticed<Spec>(
   };
 }
 
-function rotationDue<Spec>(
-  scope: Scope<Spec>,
-  part: Generated<Spec>,
-  keys: Generators,
-  live: SecretView,
-): Partial<Finding> | undefined {
-  const { rotate } = part;
+function planRotation<Spec>(
+  scope: RenderContext<Spec>,
+  options: GeneratedSecretOptions<Spec>,
+  keys: SecretGenerators,
+  live: CachedSecret,
+): Partial<Observation> | undefined {
+  const { rotate } = options;
   if (rotate === undefined) return undefined;
-  const asked = scope.asked('rotate');
-  const last = Date.parse(live.metadata.annotations?.[Annotation.rotatedAt] ?? live.metadata.creationTimestamp ?? '');
-  const interval = (rotate.everyHours?.(scope.cr.spec) ?? Infinity) * 3_600_000;
+  const request = scope.pendingRequest('rotate');
+  const lastRotationTime = Date.parse(
+    live.metadata.annotations?.[Annotation.rotatedAt] ?? live.metadata.creationTimestamp ?? '',
+  );
+  const intervalMs = (rotate.everyHours?.(scope.cr.spec) ?? Infinity) * 3_600_000;
   // A timestamp that is invalid or far in the future would stop scheduled rotations. A rotation overwrites it.
-  const next = last <= scope.now + interval || interval === Infinity ? last + interval : scope.now;
-  const target = asked?.split('=')[0];
+  const nextRotationTime =
+    lastRotationTime <= scope.now + intervalMs || intervalMs === Infinity ? lastRotationTime + intervalMs : scope.now;
+  const target = request?.split('=')[0];
   const separateKey = rotate.separateKeys?.find((key) => key === target);
-  const mine = (target === rotate.as || separateKey !== undefined) && !isSeveral(asked ?? '');
-  if (mine && live.metadata.annotations?.[Annotation.rotatedFor] === asked)
-    return { learned: { handledRequests: { rotate: asked } } };
-  const byHand = mine && asked !== undefined;
-  const idle = byHand ? rotate.unless?.(scope.cr.spec) : undefined;
-  if (idle !== undefined) {
-    const note = {
+  const isRequestForThisSecret =
+    (target === rotate.target || separateKey !== undefined) && !hasMultipleRotationTargets(request ?? '');
+  if (isRequestForThisSecret && live.metadata.annotations?.[Annotation.rotatedFor] === request)
+    return { checkpointPatch: { handledRequests: { rotate: request } } };
+  const isRequested = isRequestForThisSecret && request !== undefined;
+  const noEffect = isRequested ? rotate.noEffectReason?.(scope.cr.spec) : undefined;
+  if (noEffect !== undefined) {
+    const event = {
       type: 'Warning',
       reason: 'UnknownRotation',
-      message: `The rotation request '${asked}' has no effect: ${idle}`,
+      message: `The rotation request '${request}' has no effect: ${noEffect}`,
     } as const;
-    return { learned: { handledRequests: { rotate: asked } }, notes: [note] };
+    return { checkpointPatch: { handledRequests: { rotate: request } }, events: [event] };
   }
-  if (!byHand && !(scope.now >= next)) return Number.isFinite(next) ? { wakeAt: next } : undefined;
-  const selected = byHand && separateKey !== undefined ? [separateKey] : rotate.keys;
-  const some = Object.entries(keys).filter(([key]) => selected?.includes(key) !== false);
-  const why = byHand
+  if (!isRequested && !(scope.now >= nextRotationTime))
+    return Number.isFinite(nextRotationTime) ? { requeueAt: nextRotationTime } : undefined;
+  const selected = isRequested && separateKey !== undefined ? [separateKey] : rotate.keys;
+  const selectedKeys = Object.entries(keys).filter(([key]) => selected?.includes(key) !== false);
+  const reason = isRequested
     ? `rotation requested with the annotation ${Annotation.rotate}`
-    : `scheduled rotation (every ${interval / 3_600_000} h)`;
+    : `scheduled rotation (every ${intervalMs / 3_600_000} h)`;
   return {
-    due: { ...rotationOf(scope, live, Object.fromEntries(some), why), ...(byHand ? { nonce: asked } : {}) },
+    action: {
+      ...rotateAction(scope, live, Object.fromEntries(selectedKeys), reason),
+      ...(isRequested ? { nonce: request } : {}),
+    },
   };
 }
 
-function rotationOf<Spec>({ namespace, now }: Scope<Spec>, { metadata }: SecretView, keys: Generators, why: string) {
+function rotateAction<Spec>(
+  { namespace, now }: RenderContext<Spec>,
+  { metadata }: CachedSecret,
+  keys: SecretGenerators,
+  reason: string,
+) {
   const { name, uid = '' } = metadata;
   const previous = metadata.annotations?.[Annotation.rotatedAt];
   // The timestamp identifies the rotation, so it must differ from the previous one.
   const at = new Date(Date.parse(previous ?? '') === now ? now + 1 : now).toISOString();
-  return { verb: 'rotate', type: Builtin.Secret, ref: { namespace, name }, uid, keys, at, previous, why } as const;
+  return {
+    verb: 'rotate',
+    type: Builtin.Secret,
+    ref: { namespace, name },
+    uid,
+    keys,
+    at,
+    previous,
+    why: reason,
+  } as const;
 }
 
 /** A Secret that the user made; it has none of our labels and is watched by name. Undefined: none was named. */
-export function given<Spec>(part: {
+export function userSecret<Spec>(options: {
   readonly id: string;
   readonly name: (spec: Spec) => string | undefined;
-  readonly key: (typeof givenKeys)[number];
+  readonly key: (typeof userSecretKeys)[number];
   readonly field: string;
-}): Child<Spec> {
+}): ManagedResource<Spec> {
   return {
-    id: part.id,
+    id: options.id,
     type: Builtin.Secret,
     verb: 'require',
     holds: 'data',
-    nameIn: (scope) => part.name(scope.cr.spec) ?? '',
-    foreign: (scope) => {
-      const name = part.name(scope.cr.spec);
+    name: (scope) => options.name(scope.cr.spec) ?? '',
+    watches: (scope) => {
+      const name = options.name(scope.cr.spec);
       return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];
     },
-    look: (scope) => {
-      const name = part.name(scope.cr.spec);
+    observe: (scope) => {
+      const name = options.name(scope.cr.spec);
       if (name === undefined) {
         return {
-          is: 'ready',
-          settled: true,
+          health: 'ready',
+          completed: true,
           reason: 'NotNeeded',
-          message: `spec.${part.field} is not set`,
-          by: { kind: scope.kind, name: scope.name },
+          message: `spec.${options.field} is not set`,
+          involvedObject: { kind: scope.kind, name: scope.name },
         };
       }
-      const by = { kind: 'Secret', name };
-      const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) as SecretView | undefined;
-      if (live === undefined && scope.lookup.isUnread(Builtin.Secret, { namespace: scope.namespace, name })) {
-        const message = `Secret/${name} (spec.${part.field}) has not been read yet, or the operator lacks permission to read it. If this persists, check the operator's log`;
-        return { is: 'blocked', settled: false, reason: 'SecretUnreadable', message, by };
+      const involvedObject = { kind: 'Secret', name };
+      const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) as CachedSecret | undefined;
+      if (live === undefined && scope.lookup.isExistenceUnknown(Builtin.Secret, { namespace: scope.namespace, name })) {
+        const message = `Secret/${name} (spec.${options.field}) has not been read yet, or the operator lacks permission to read it. If this persists, check the operator's log`;
+        return { health: 'blocked', completed: false, reason: 'SecretUnreadable', message, involvedObject };
       }
       if (live === undefined) {
-        const message = `Secret/${name} (spec.${part.field}) does not exist. Create it with the key '${part.key}'`;
-        return { is: 'blocked', settled: false, reason: 'SecretNotFound', message, by };
+        const message = `Secret/${name} (spec.${options.field}) does not exist. Create it with the key '${options.key}'`;
+        return { health: 'blocked', completed: false, reason: 'SecretNotFound', message, involvedObject };
       }
-      if (live.digests[part.key] === undefined) {
-        const message = `Secret/${name} (spec.${part.field}) has no key '${part.key}'. Add the key to the Secret`;
-        return { is: 'blocked', settled: false, reason: 'SecretKeyNotFound', message, by };
+      if (live.digests[options.key] === undefined) {
+        const message = `Secret/${name} (spec.${options.field}) has no key '${options.key}'. Add the key to the Secret`;
+        return { health: 'blocked', completed: false, reason: 'SecretKeyNotFound', message, involvedObject };
       }
-      if (live.unfit?.includes(part.key) === true) {
+      if (live.invalidKeys?.includes(options.key) === true) {
         const message =
-          `Secret/${name} (spec.${part.field}): the key '${part.key}' is empty or contains a line break. ` +
+          `Secret/${name} (spec.${options.field}): the key '${options.key}' is empty or contains a line break. ` +
           'Store the value without a trailing newline, for example with printf or echo -n';
-        return { is: 'blocked', settled: false, stalled: true, reason: 'SecretInvalid', message, by };
+        return { health: 'blocked', completed: false, stalled: true, reason: 'SecretInvalid', message, involvedObject };
       }
-      return { is: 'ready', settled: true, reason: 'Exists', message: `Secret/${name} has the key '${part.key}'`, by };
+      return {
+        health: 'ready',
+        completed: true,
+        reason: 'Exists',
+        message: `Secret/${name} has the key '${options.key}'`,
+        involvedObject,
+      };
     },
   };
 }
 
 /** The keyed digest of one key of a Secret; undefined while it is not there, or nothing proves it ours. */
-export function secretDigest<Spec>(scope: Scope<Spec>, ref: Omit<SecretRef, 'as'>): string | undefined {
-  const found = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: ref.secret });
-  if (found === undefined || (ref.whose !== 'user' && !isBelieved(scope, found, ref.of))) return undefined;
-  return (found as SecretView).digests[ref.key];
+export function secretDigest<Spec>(
+  scope: RenderContext<Spec>,
+  ref: Omit<SecretValueRef, 'encoding'>,
+): string | undefined {
+  const secret = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: ref.secret });
+  if (secret === undefined || (ref.providedBy !== 'user' && !isTrustedSecret(scope, secret, ref.owner)))
+    return undefined;
+  return (secret as CachedSecret).digests[ref.key];
 }
 
 interface DatabaseSpec {
@@ -346,21 +415,21 @@ interface DatabaseSpec {
 }
 
 /** The password of the database user: the one that the user gave, or a Secret `-db-password`, which keeps the record. */
-export function databaseSecrets<Spec extends DatabaseSpec>(): Child<Spec>[] {
+export function databasePasswordSecrets<Spec extends DatabaseSpec>(): ManagedResource<Spec>[] {
   return [
-    given<Spec>({
+    userSecret<Spec>({
       id: 'database-secret',
       name: (cr) => cr.database.secretName,
       key: 'password',
       field: 'database.secretName',
     }),
-    generated<Spec>({
+    generatedSecret<Spec>({
       id: 'db-password',
-      keys: { password: password(32) },
+      keys: { password: passwordGenerator(32) },
       rotate: {
-        as: 'db-password',
+        target: 'db-password',
         restarts: 'self',
-        unless: ({ database: { secretName } }) =>
+        noEffectReason: ({ database: { secretName } }) =>
           secretName &&
           `the password comes from Secret/${secretName} (spec.database.secretName). Change the password in that Secret`,
       },

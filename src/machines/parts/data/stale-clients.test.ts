@@ -1,41 +1,49 @@
 import type { V1PodSpec, V1Probe } from '@kubernetes/client-node';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { digest, live, scopeWith } from '../../../../test/support/scope.ts';
-import { Shell } from '../../../../test/support/shell.ts';
+import { digest, buildLiveObject, createRenderContext } from '../../../../test/support/scope.ts';
+import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { Builtin } from '../../../kube/object.ts';
-import type { Kind } from '../../engine/kind.ts';
+import type { KindDefinition } from '../../engine/kind.ts';
 import { neutron } from '../../neutron.ts';
 import { ovnNetwork } from '../../ovnnetwork.ts';
 
 const ownerReferences = [{ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OVNNetwork', name: 'a', uid: 'uid-of-a' }];
 const objects = [
-  live(Builtin.Namespace, 'ns', { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } } }),
-  live(Builtin.Secret, 'a-metadata-secret', { digests: { secret: digest('s') } }),
+  buildLiveObject(Builtin.Namespace, 'ns', {
+    metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
+  }),
+  buildLiveObject(Builtin.Secret, 'a-metadata-secret', { digests: { secret: digest('s') } }),
   ...['a-nb-db-0', 'a-sb-db-0'].map((name) =>
-    live(Builtin.Service, name, { metadata: { ownerReferences }, spec: { clusterIP: '10.96.0.7' } }),
+    buildLiveObject(Builtin.Service, name, { metadata: { ownerReferences }, spec: { clusterIP: '10.96.0.7' } }),
   ),
 ];
 
-function livenessOf(kind: Kind, id: string, members = 3): V1Probe | undefined {
+function getLivenessProbe(kind: KindDefinition, id: string, members = 3): V1Probe | undefined {
   const addresses = (port: number): string =>
     Array.from({ length: members }, (_, i) => `ssl:10.0.0.${i}:${port}`).join();
   const status = { northboundDBAddresses: addresses(6641), southboundDBAddresses: addresses(6642) };
-  const peer = live(Builtin.Service, 'peer', { status });
-  const scope = scopeWith<unknown>({
+  const dependency = buildLiveObject(Builtin.Service, 'peer', { status });
+  const scope = createRenderContext<unknown>({
     kind: kind.declaration.kind,
     spec: kind.declaration.spec.parse({}),
     objects,
-    peers: { network: peer, identity: peer, database: peer, cache: peer, messaging: peer },
+    dependencies: {
+      network: dependency,
+      identity: dependency,
+      database: dependency,
+      cache: dependency,
+      messaging: dependency,
+    },
     settings: { allowPrivileged: true },
   });
-  const due = kind.children.find((child) => child.id === id)?.look(scope).due;
-  if (due?.verb !== 'create') throw new Error(`${id} is not created`);
-  return (due.object['spec'] as { template: { spec: V1PodSpec } }).template.spec.containers[0]?.livenessProbe;
+  const action = kind.managedResources.find((resource) => resource.id === id)?.observe(scope).action;
+  if (action?.verb !== 'create') throw new Error(`${id} is not created`);
+  return (action.object['spec'] as { template: { spec: V1PodSpec } }).template.spec.containers[0]?.livenessProbe;
 }
 
-let shell: Shell;
+let shell: ShellScriptRunner;
 beforeEach(() => {
-  shell = new Shell({
+  shell = new ShellScriptRunner({
     'ovn-appctl': 'case $3 in *connection-status) cat "$STATE/$3";; esac',
     'ovs-vsctl': `echo '"ssl:10.0.0.0:6642"'`,
     'ovsdb-client': 'cat "$STATE/options"',
@@ -44,10 +52,10 @@ beforeEach(() => {
     sleep: 'cp "$STATE/tcp-later" "$STATE/tcp"',
   });
 });
-afterEach(() => shell.end());
+afterEach(() => shell.dispose());
 
 /** Runs a probe, and returns its exit code and the reset commands that it sent. */
-function run(probe: V1Probe | undefined) {
+function runProbe(probe: V1Probe | undefined) {
   const { status } = shell.run(probe?.exec?.command?.at(-1) ?? '', { '/proc/net/': '' });
   return { status, resets: shell.calls().flatMap((call) => /\S+-cluster-state-reset$/.exec(call) ?? []) };
 }
@@ -60,7 +68,7 @@ describe('The liveness probe of northd', () => {
   ])('resets only a disconnected database (northbound $nb, southbound $sb)', ({ nb, sb, resets }) => {
     shell.write('nb-connection-status', nb);
     shell.write('sb-connection-status', sb);
-    expect(run(livenessOf(ovnNetwork, 'northd'))).toEqual({ status: 0, resets });
+    expect(runProbe(getLivenessProbe(ovnNetwork, 'northd'))).toEqual({ status: 0, resets });
   });
 });
 
@@ -75,13 +83,13 @@ describe('The liveness probe of ovn-controller', () => {
   ])('passes and sends $resets if $when', ({ connection, options, resets }) => {
     shell.write('connection-status', connection);
     if (options !== undefined) shell.write('options', options);
-    expect(run(livenessOf(ovnNetwork, 'controller'))).toEqual({ status: 0, resets });
+    expect(runProbe(getLivenessProbe(ovnNetwork, 'controller'))).toEqual({ status: 0, resets });
   });
 });
 
 it.each(['northd', 'controller'])('fails the liveness probe of an unresponsive %s', (id) => {
-  shell.program('ovn-appctl', 'exit 1');
-  expect(run(livenessOf(ovnNetwork, id)).status).toBe(1);
+  shell.addStub('ovn-appctl', 'exit 1');
+  expect(runProbe(getLivenessProbe(ovnNetwork, id)).status).toBe(1);
 });
 
 /** A line of /proc/net/tcp for an established connection. */
@@ -104,24 +112,24 @@ describe.each(['server', 'ovn-maintenance-worker', 'metadata-agent'])('The liven
   ])('exits with $status if $when', ({ now, later, status }) => {
     shell.write('options', '{}');
     setSockets([northbound, ...now], [northbound, ...later]);
-    expect(run(livenessOf(neutron, id)).status).toBe(status);
+    expect(runProbe(getLivenessProbe(neutron, id)).status).toBe(status);
   });
 
   it('passes while the databases are down', () => {
     setSockets([]);
-    expect(run(livenessOf(neutron, id)).status).toBe(0);
+    expect(runProbe(getLivenessProbe(neutron, id)).status).toBe(0);
   });
 
   it('is not used with standalone databases', () => {
-    expect(livenessOf(neutron, id, 1)?.exec).toBeUndefined();
+    expect(getLivenessProbe(neutron, id, 1)?.exec).toBeUndefined();
   });
 });
 
 it('fails the liveness probe of the Neutron server without a northbound connection or an HTTP response', () => {
   shell.write('options', '{}');
   setSockets([socket(6642, 2)]);
-  expect(run(livenessOf(neutron, 'server')).status).toBe(1);
+  expect(runProbe(getLivenessProbe(neutron, 'server')).status).toBe(1);
   setSockets([socket(6641, 1), socket(6642, 2)]);
   shell.write('hanging');
-  expect(run(livenessOf(neutron, 'server')).status).toBe(1);
+  expect(runProbe(getLivenessProbe(neutron, 'server')).status).toBe(1);
 });

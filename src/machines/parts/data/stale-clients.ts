@@ -40,7 +40,7 @@ done`;
  * Returns a liveness command for ovn-controller that resets its log index while it is disconnected. The reset waits until
  * northd has written to the database, because ovn-controller removes the flows of its node if the database is empty.
  */
-export function controllerLivenessCommand(southbound: OvsdbRemote): string[] {
+export function ovnControllerLivenessCommand(southbound: OvsdbRemote): string[] {
   const script = `ctl="ovn-appctl -t ovn-controller"
 status=$($ctl connection-status)
 if [ "$status" != connected ] && ${dumpGlobalOptions(southbound)} | grep -q northd_internal_version; then
@@ -58,7 +58,7 @@ fi`;
  *
  * @param httpProbe An HTTP liveness probe of the same container. Its request and its timing are kept.
  */
-export function staleClientProbe(remotes: readonly OvsdbRemote[], httpProbe?: V1Probe): V1Probe {
+export function staleOvsdbClientProbe(remotes: readonly OvsdbRemote[], httpProbe?: V1Probe): V1Probe {
   const { httpGet, ...timing } = httpProbe ?? { periodSeconds: 10, failureThreshold: 6 };
   const url = httpGet && `${(httpGet.scheme ?? 'HTTP').toLowerCase()}://127.0.0.1:${httpGet.port}${httpGet.path}`;
   const checks = remotes.map((remote) => {

@@ -1,10 +1,10 @@
 import { Builtin } from '../../../kube/object.ts';
-import { GROUP } from '../../engine/resource.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { listNodes } from '../pods/daemon-rollout.ts';
+import { API_GROUP } from '../../engine/resource.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import { formatNodeList } from '../pods/daemon-rollout.ts';
 import type { UnusableNodes } from './counted.ts';
 import { metadataAgentId } from './neutron-node.ts';
-import { computeHosts } from './nova-node.ts';
+import { listReadyComputeHosts } from './nova-node.ts';
 
 /**
  * Returns the ready computes of a Nova that are not network nodes. Neutron cannot bind a port on such a host.
@@ -12,20 +12,20 @@ import { computeHosts } from './nova-node.ts';
  * Neutron's metadata agent runs on every network node, so its Pods identify them. A change of Neutron's `status.nodes`
  * triggers the reconcile of Nova. Returns undefined while the agent is disabled or lacks one of its Pods.
  */
-export function computesWithoutNetwork<Spec>(scope: Scope<Spec>): UnusableNodes | undefined {
+export function findComputesWithoutNetwork<Spec>(scope: RenderContext<Spec>): UnusableNodes | undefined {
   const { namespace, lookup } = scope;
-  const neutron = scope.peer('network');
-  const agent = lookup.get(Builtin.DaemonSet, { namespace, name: childName(neutron, metadataAgentId) });
+  const neutron = scope.dependency('network');
+  const agent = lookup.get(Builtin.DaemonSet, { namespace, name: managedResourceName(neutron, metadataAgentId) });
   const status = (agent?.['status'] ?? {}) as { observedGeneration?: number; desiredNumberScheduled?: number };
   const networkNodes = new Set(lookup.nodesRunning(neutron, metadataAgentId));
   if (status.observedGeneration === undefined || networkNodes.size < (status.desiredNumberScheduled ?? 0))
     return undefined;
 
-  const nodes = computeHosts(scope).filter((node) => !networkNodes.has(node));
+  const nodes = listReadyComputeHosts(scope).filter((node) => !networkNodes.has(node));
   if (nodes.length === 0) return undefined;
   const { ovnRef = 'ovn' } = (neutron.object?.['spec'] ?? {}) as { ovnRef?: string };
   const message =
-    `instances on ${listNodes(nodes)} cannot get a network port, because these nodes do not run the OVN node agents. ` +
-    `Add the label ${GROUP}/network=${namespace}.${ovnRef} to these nodes, and check the tolerations of Neutron and OVN`;
+    `instances on ${formatNodeList(nodes)} cannot get a network port, because these nodes do not run the OVN node agents. ` +
+    `Add the label ${API_GROUP}/network=${namespace}.${ovnRef} to these nodes, and check the tolerations of Neutron and OVN`;
   return { nodes, reason: 'NetworkLabelMissing', message };
 }

@@ -1,23 +1,28 @@
-import type { Child, Files } from '../../engine/child.ts';
-import type { Scope } from '../../engine/scope.ts';
-import { ini } from '../../engine/text.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/child.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import { iniTemplate } from '../../engine/text.ts';
 import { tlsPort } from '../../engine/reached.ts';
-import type { Unknown } from '../applied.ts';
-import { sourceOf } from '../data/config.ts';
-import { authorityPath, authorityPaths } from '../data/encryption.ts';
-import { isCalledByTLS } from '../tls/api-tls.ts';
-import { metadataSecretOf } from '../openstack/metadata.ts';
-import { networkOf, ovnLiveness, ovnPaths, ovnSection } from '../openstack/ovn-client.ts';
-import { kollaFiles, kollaPod, type KollaProgram } from '../pods/kolla-pod.ts';
-import type { Secured } from '../spec.ts';
-import type { Imaged } from '../data/releases.ts';
-import { siblingImage } from '../pods/pod-spec.ts';
-import { daemonSet } from '../pods/daemon-set.ts';
-import { nodeLabel, nodePart } from './node-part.ts';
-import { knowDatapath, openVSwitchDB, openVSwitchRun, ovsVsctl } from './ovn-node.ts';
+import type { UndeterminedState } from '../applied.ts';
+import { configSourceDigest } from '../data/config.ts';
+import { caFilePath, caFilesByMountPath } from '../data/encryption.ts';
+import { shouldClientsUseTls } from '../tls/api-tls.ts';
+import { metadataProxySecret } from '../openstack/metadata.ts';
+import {
+  getOvnConnectionInfo,
+  ovnClientLivenessProbe,
+  ovnClientCertificatePaths,
+  ovnConfigSection,
+} from '../openstack/ovn-client.ts';
+import { kollaConfigFiles, kollaPodSpec, type KollaContainer } from '../pods/kolla-pod.ts';
+import type { TlsSpec } from '../spec.ts';
+import type { ImageSpec } from '../data/releases.ts';
+import { relatedServiceImage } from '../pods/pod-spec.ts';
+import { daemonSetResource } from '../pods/daemon-set.ts';
+import { nodeRoleLabel, privilegedNodeAgent } from './node-part.ts';
+import { readDatapathTypeScript, openVSwitchDbAddresses, openVSwitchRunMount, ovsVsctlCommand } from './ovn-node.ts';
 
 /** What Neutron says that matters on nodes. */
-export interface NeutronSpec extends Imaged, Secured {
+export interface MetadataAgentSpec extends ImageSpec, TlsSpec {
   readonly tolerations?: readonly object[] | undefined;
   readonly externalBridge: string;
   readonly novaMetadataHost: string;
@@ -26,35 +31,35 @@ export interface NeutronSpec extends Imaged, Secured {
 /** The component name of the metadata agent, and the suffix of its DaemonSet. */
 export const metadataAgentId = 'metadata-agent';
 
-const key = 'neutron_ovn_metadata_agent.ini';
-const path = `/etc/neutron/${key}`;
+const agentConfigKey = 'neutron_ovn_metadata_agent.ini';
+const agentConfigPath = `/etc/neutron/${agentConfigKey}`;
 const rootwrap = 'sudo neutron-rootwrap /etc/neutron/rootwrap.conf';
 
 /** Nova's metadata API is called as Neutron's own. */
-const overTLS = {
+const novaMetadataTlsOptions = {
   nova_metadata_protocol: 'https',
   nova_metadata_port: tlsPort(8775),
-  auth_ca_cert: authorityPath('apis'),
+  auth_ca_cert: caFilePath('apis'),
 };
 
 /** Files of the Secret `-config` for the metadata agent: one of its own, so that no node learns the password of the database. */
-export function metadataAgentFiles<Spec extends NeutronSpec>(scope: Scope<Spec>): Files {
+export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: RenderContext<Spec>): FileTemplates {
   return {
-    ...kollaFiles([agent(scope)]),
-    [key]: ini({
+    ...kollaConfigFiles([agentContainer(scope)]),
+    [agentConfigKey]: iniTemplate({
       DEFAULT: {
         use_stderr: true,
         nova_metadata_host: scope.cr.spec.novaMetadataHost,
-        ...(isCalledByTLS(scope.cr.spec) ? overTLS : {}),
+        ...(shouldClientsUseTls(scope.cr.spec) ? novaMetadataTlsOptions : {}),
         metadata_proxy_shared_secret: [
-          { secret: metadataSecretOf.nameFor(scope.name), key: metadataSecretOf.key, as: 'ini' },
+          { secret: metadataProxySecret.nameFor(scope.name), key: metadataProxySecret.key, encoding: 'ini' },
         ],
         state_path: '/var/lib/neutron',
       },
       agent: { root_helper: rootwrap },
       privsep: { helper_command: `${rootwrap} privsep-helper` },
-      ovs: { ovsdb_connection: openVSwitchDB.loopback },
-      ovn: ovnSection(networkOf(scope), 'sb'),
+      ovs: { ovsdb_connection: openVSwitchDbAddresses.loopback },
+      ovn: ovnConfigSection(getOvnConnectionInfo(scope), 'sb'),
       oslo_concurrency: { lock_path: '/tmp/locks' },
     }),
   };
@@ -64,69 +69,71 @@ export function metadataAgentFiles<Spec extends NeutronSpec>(scope: Scope<Spec>)
  * Answers servers that ask 169.254.169.254 who they are, on the nodes of the OVNNetwork that Neutron uses. Before, the
  * node is told which bridge leads to physnet1.
  */
-export function metadataAgent<Spec extends NeutronSpec>(part: {
-  readonly files: (scope: Scope<Spec>) => Files;
-  readonly unless: (scope: Scope<Spec>) => Unknown | undefined;
-}): Child<Spec> {
-  return nodePart(
-    daemonSet<Spec>({
+export function metadataAgentDaemonSet<Spec extends MetadataAgentSpec>(options: {
+  readonly files: (scope: RenderContext<Spec>) => FileTemplates;
+  readonly unless: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+}): ManagedResource<Spec> {
+  return privilegedNodeAgent(
+    daemonSetResource<Spec>({
       id: metadataAgentId,
       image: agentImage,
-      unless: part.unless,
-      config: (scope) => sourceOf(scope, part.files, key, `${agent(scope).name}.json`),
+      blockedBy: options.unless,
+      config: (scope) => configSourceDigest(scope, options.files, agentConfigKey, `${agentContainer(scope).name}.json`),
       pod: (scope) =>
-        kollaPod(scope, {
-          nodeSelector: nodes(scope),
+        kollaPodSpec(scope, {
+          nodeSelector: networkNodeSelector(scope),
           tolerations: scope.cr.spec.tolerations,
-          before: [
+          initContainers: [
             {
               name: 'external-bridge',
               image: agentImage(scope),
-              script: bridgeScript,
+              script: externalBridgeScript,
               env: { BRIDGE: scope.cr.spec.externalBridge },
-              mounts: [openVSwitchRun],
+              mounts: [openVSwitchRunMount],
             },
           ],
-          programs: [agent(scope)],
+          containers: [agentContainer(scope)],
         }),
     }),
-    { what: 'The Neutron metadata agent', nodes },
+    { displayName: 'The Neutron metadata agent', nodeSelector: networkNodeSelector },
   );
 }
 
-const bridgeScript =
-  knowDatapath +
-  ovsVsctl(
+const externalBridgeScript =
+  readDatapathTypeScript +
+  ovsVsctlCommand(
     '--may-exist add-br "$BRIDGE"',
     '-- set Bridge "$BRIDGE" datapath_type="$datapath"',
     '-- set Open_vSwitch . external_ids:ovn-bridge-mappings=physnet1:"$BRIDGE"',
   );
 
-function nodes<Spec>(scope: Scope<Spec>): Record<string, string> {
-  return nodeLabel('network', scope.namespace, scope.peer('network').name);
+function networkNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {
+  return nodeRoleLabel('network', scope.namespace, scope.dependency('network').name);
 }
 
-function agentImage<Spec extends NeutronSpec>(scope: Scope<Spec>): string {
-  return siblingImage(scope, 'neutron-server', 'neutron-metadata-agent');
+function agentImage<Spec extends MetadataAgentSpec>(scope: RenderContext<Spec>): string {
+  return relatedServiceImage(scope, 'neutron-server', 'neutron-metadata-agent');
 }
 
-function agent<Spec extends NeutronSpec>(scope: Scope<Spec>): KollaProgram {
-  const { liveness } = ovnLiveness(networkOf(scope), ['sb']);
+function agentContainer<Spec extends MetadataAgentSpec>(scope: RenderContext<Spec>): KollaContainer {
+  const { liveness } = ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['sb']);
   return {
     name: 'neutron-ovn-metadata-agent',
     image: agentImage(scope),
-    command: ['neutron-ovn-metadata-agent', '--config-file', path],
-    files: Object.entries({ [path]: key, ...ovnPaths(networkOf(scope)), ...authorityPaths(scope, 'apis') }).map(
-      ([dest, from]) => ({
-        key: from,
-        dest,
-        owner: 'neutron',
-      }),
-    ),
-    owned: { '/var/lib/neutron': 'neutron:neutron' },
+    command: ['neutron-ovn-metadata-agent', '--config-file', agentConfigPath],
+    files: Object.entries({
+      [agentConfigPath]: agentConfigKey,
+      ...ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
+      ...caFilesByMountPath(scope, 'apis'),
+    }).map(([dest, secretKey]) => ({
+      key: secretKey,
+      dest,
+      owner: 'neutron',
+    })),
+    directoryOwners: { '/var/lib/neutron': 'neutron:neutron' },
     // It makes network namespaces, and programs in them.
     privileged: true,
-    mounts: [openVSwitchRun, { at: '/run/netns', shared: true }],
+    mounts: [openVSwitchRunMount, { path: '/run/netns', shared: true }],
     // The connections of the whole node are to be seen: only of its own process does one count.
     readiness: {
       exec: { command: ['healthcheck_port', 'neutron-ovn-metadata-agent', '6642'] },

@@ -1,23 +1,23 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { ForeignLabel } from '../../engine/annotations.ts';
-import type { Child, Finding } from '../../engine/child.ts';
-import type { Step } from '../../engine/kind.ts';
-import { GROUP } from '../../engine/resource.ts';
-import type { Scope } from '../../engine/scope.ts';
-import { optional, type NotWanted } from '../optional.ts';
+import { KubernetesLabel } from '../../engine/annotations.ts';
+import type { ManagedResource, Observation } from '../../engine/child.ts';
+import type { ReconcileStep } from '../../engine/kind.ts';
+import { API_GROUP } from '../../engine/resource.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import { optionalResource, type DisabledReason } from '../optional.ts';
 
 /** Of what clouds a node may be part: a label has one value, so of one at a time. */
 export type NodeRole = 'network' | 'compute';
 
 /** The label by which a node says that it is part of a cloud: `openstack.k8s.io/network=cloud.ovn`. */
-export function nodeLabel(role: NodeRole, namespace: string, name: string): Record<string, string> {
-  return { [`${GROUP}/${role}`]: `${namespace}.${name}` };
+export function nodeRoleLabel(role: NodeRole, namespace: string, name: string): Record<string, string> {
+  return { [`${API_GROUP}/${role}`]: `${namespace}.${name}` };
 }
 
-interface NodePart<Spec> {
+interface NodeAgentOptions<Spec> {
   /** What it is, as a sentence begins. */
-  readonly what: string;
-  readonly nodes: (scope: Scope<Spec>) => Readonly<Record<string, string>>;
+  readonly displayName: string;
+  readonly nodeSelector: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
 }
 
 /**
@@ -25,75 +25,92 @@ interface NodePart<Spec> {
  * administrators admit such Pods; anywhere else it is off: taken away, its step done without it, and the condition says
  * what to do. While nobody can tell, what is there stays.
  */
-export function nodePart<Spec>(child: Child<Spec>, part: NodePart<Spec>): Child<Spec> {
-  const gated = optional(child, (scope) => against(scope, child, part));
+export function privilegedNodeAgent<Spec>(
+  resource: ManagedResource<Spec>,
+  options: NodeAgentOptions<Spec>,
+): ManagedResource<Spec> {
+  const gated = optionalResource(resource, (scope) => findDisabledReason(scope, resource, options));
   return {
     ...gated,
     isPrivileged: true,
-    look: (scope) => (isUnknown(scope) ? unknown(scope, child) : gated.look(scope)),
-    foreign: (scope) => [
-      ...(child.foreign?.(scope) ?? []),
+    observe: (scope) =>
+      isNamespaceUnreadable(scope) ? namespaceUnreadableObservation(scope, resource) : gated.observe(scope),
+    watches: (scope) => [
+      ...(resource.watches?.(scope) ?? []),
       ...(scope.settings.allowPrivileged ? [{ type: Builtin.Namespace, ref: { name: scope.namespace } }] : []),
     ],
   };
 }
 
 /** NodesReady: what is there of it goes, or is kept, also while a step before is not done. */
-export function nodesStep<Spec, Uses extends string = never>(
-  parts: readonly Child<Spec>[],
-  ...needs: readonly Uses[]
-): Step<Spec, Uses> {
+export function nodeAgentsStep<Spec, DependencyName extends string = never>(
+  agents: readonly ManagedResource<Spec>[],
+  ...dependencies: readonly DependencyName[]
+): ReconcileStep<Spec, DependencyName> {
   return {
-    about:
+    description:
       'The DaemonSet Pods of this component run on the nodes that are labeled for it. This step is skipped if privileged Pods are not allowed.',
-    when: 'kept',
-    ...(needs.length === 0 ? {} : { needs }),
-    apply: parts,
+    order: 'kept',
+    ...(dependencies.length === 0 ? {} : { dependsOn: dependencies }),
+    resources: agents,
   };
 }
 
-const enforced = ForeignLabel.podSecurity;
-const longestValue = 63;
+const podSecurityLabel = KubernetesLabel.podSecurity;
+const maxLabelValueLength = 63;
 
-function against<Spec>(scope: Scope<Spec>, child: Child<Spec>, { what, nodes }: NodePart<Spec>): NotWanted | undefined {
-  const off = (reason: string, why: string): NotWanted => ({
+function findDisabledReason<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  { displayName, nodeSelector }: NodeAgentOptions<Spec>,
+): DisabledReason | undefined {
+  const disabled = (reason: string, cause: string): DisabledReason => ({
     reason,
-    message: `${what} (${child.type.kind}/${child.nameIn(scope)}) is disabled because ${why}`,
+    message: `${displayName} (${resource.type.kind}/${resource.name(scope)}) is disabled because ${cause}`,
   });
   if (!scope.settings.allowPrivileged) {
-    return off(
+    return disabled(
       'PrivilegedDisabled',
       'this component requires privileged Pods, which the operator is not allowed to create. Set the Helm value clouds.allowPrivileged=true (flag --allow-privileged)',
     );
   }
-  const level = namespaceOf(scope)?.metadata.labels?.[enforced];
+  const level = getNamespace(scope)?.metadata.labels?.[podSecurityLabel];
   if (level !== 'privileged') {
-    const now = level === undefined ? 'has no Pod Security label' : `enforces the Pod Security level ${level}`;
-    return off(
+    const currentLevel = level === undefined ? 'has no Pod Security label' : `enforces the Pod Security level ${level}`;
+    return disabled(
       'NamespaceNotPrivileged',
-      `this component requires privileged Pods, but Namespace/${scope.namespace} ${now}. Label the namespace with ${enforced}=privileged`,
+      `this component requires privileged Pods, but Namespace/${scope.namespace} ${currentLevel}. Label the namespace with ${podSecurityLabel}=privileged`,
     );
   }
-  const long = Object.entries(nodes(scope)).find(([, value]) => value.length > longestValue);
-  if (long === undefined) return undefined;
-  return off(
+  const oversizedLabel = Object.entries(nodeSelector(scope)).find(([, value]) => value.length > maxLabelValueLength);
+  if (oversizedLabel === undefined) return undefined;
+  return disabled(
     'LabelTooLong',
-    `the value of the node label ${long.join('=')} would exceed the Kubernetes limit of ${longestValue} characters. Use a shorter name for the custom resource or the namespace`,
+    `the value of the node label ${oversizedLabel.join('=')} would exceed the Kubernetes limit of ${maxLabelValueLength} characters. Use a shorter name for the custom resource or the namespace`,
   );
 }
 
-function isUnknown<Spec>(scope: Scope<Spec>): boolean {
-  return scope.settings.allowPrivileged && namespaceOf(scope) === undefined;
+function isNamespaceUnreadable<Spec>(scope: RenderContext<Spec>): boolean {
+  return scope.settings.allowPrivileged && getNamespace(scope) === undefined;
 }
 
-function unknown<Spec>(scope: Scope<Spec>, child: Child<Spec>): Finding {
-  const name = child.nameIn(scope);
-  const live = scope.lookup.get(child.type, { namespace: scope.namespace, name });
-  const message = `Namespace/${scope.namespace} cannot be read, so the operator cannot check whether its Pod Security level allows ${child.type.kind}/${name}`;
-  const by = { kind: 'Namespace', name: scope.namespace };
-  return { is: 'blocked', settled: live !== undefined, reason: 'NamespaceUnknown', message, by };
+function namespaceUnreadableObservation<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+): Observation {
+  const name = resource.name(scope);
+  const live = scope.lookup.get(resource.type, { namespace: scope.namespace, name });
+  const message = `Namespace/${scope.namespace} cannot be read, so the operator cannot check whether its Pod Security level allows ${resource.type.kind}/${name}`;
+  const namespaceRef = { kind: 'Namespace', name: scope.namespace };
+  return {
+    health: 'blocked',
+    completed: live !== undefined,
+    reason: 'NamespaceUnknown',
+    message,
+    involvedObject: namespaceRef,
+  };
 }
 
-function namespaceOf<Spec>(scope: Scope<Spec>): KubeObject | undefined {
+function getNamespace<Spec>(scope: RenderContext<Spec>): KubeObject | undefined {
   return scope.lookup.get(Builtin.Namespace, { name: scope.namespace });
 }

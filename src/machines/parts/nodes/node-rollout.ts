@@ -1,11 +1,11 @@
 import { z } from 'zod';
-import { refusedUnless } from '../spec.ts';
+import { celValidations } from '../spec.ts';
 
-const format = /^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$/;
+const maxUnavailablePattern = /^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$/;
 const message = 'maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%';
 
 /** The spec field that configures the rolling update of a resource's DaemonSets. */
-export const nodeRollout = z
+export const nodeRolloutField = z
   .strictObject({
     maxUnavailable: z
       .union([
@@ -13,9 +13,9 @@ export const nodeRollout = z
         z
           .string()
           .max(4)
-          .refine((value) => format.test(value), message),
+          .refine((value) => maxUnavailablePattern.test(value), message),
       ])
-      .meta(refusedUnless({ rule: `string(self).matches(r'${format.source}')`, message }))
+      .meta(celValidations({ rule: `string(self).matches(r'${maxUnavailablePattern.source}')`, message }))
       .optional()
       .describe(
         'Maximum number or percentage of nodes whose Pods are updated at the same time, such as 2 or "20%". Unreachable nodes do not count toward this limit. Defaults to 1.',

@@ -1,85 +1,85 @@
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../test/support/messages.ts';
-import { live, mariadbSaying, scopeWith } from '../../../../test/support/scope.ts';
+import { buildLiveObject, readyMariaDbWithStatus, createRenderContext } from '../../../../test/support/scope.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
-import type { Finding } from '../../engine/child.ts';
-import { emptyLedger, isOvertaken, learn, type Ledger } from '../../engine/ledger.ts';
+import type { Observation } from '../../engine/child.ts';
+import { emptyCheckpoint, isJobRunInvalidated, applyPatch, type Checkpoint } from '../../engine/ledger.ts';
 import { nova } from '../../nova.ts';
 
-const namespace = live(Builtin.Namespace, 'ns', {
+const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
   metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
 });
 
-interface Given {
+interface ComputeNodes {
   /** Nodes with a compute that is ready, and those whose compute is not. */
   readonly ready: readonly string[];
-  readonly ill?: readonly string[];
+  readonly notReady?: readonly string[];
   /** Nodes that the DaemonSet is to run on; as many as have a Pod unless said. */
   readonly selected?: number;
   readonly annotations?: Record<string, string>;
 }
 
 /** A Nova whose Jobs end as they are told to, with its ledger, from look to look. */
-class Story {
-  ledger: Ledger = { ...emptyLedger, jobOutputs: { 'cell-setup': 'cell' } };
+class NovaHarness {
+  checkpoint: Checkpoint = { ...emptyCheckpoint, jobOutputs: { 'cell-setup': 'cell' } };
   readonly #jobs = new Map<string, KubeObject>();
 
-  look(id: string, given: Given): Finding {
-    const { ready, ill = [], selected = ready.length + ill.length, annotations = {} } = given;
-    const pods = [...ready, ...ill].map((node) => computeOn(node, ready.includes(node)));
+  observe(id: string, nodes: ComputeNodes): Observation {
+    const { ready, notReady = [], selected = ready.length + notReady.length, annotations = {} } = nodes;
+    const pods = [...ready, ...notReady].map((node) => computePodOn(node, ready.includes(node)));
     const counts = { desiredNumberScheduled: selected, updatedNumberScheduled: selected };
     const status = { ...counts, numberAvailable: Math.min(selected, ready.length) };
-    const look = (of: string, objects: readonly KubeObject[]): Finding => {
-      const child = nova.children.find((each) => each.id === of);
-      if (child === undefined) throw new Error(`no child ${of}`);
-      return child.look(
-        scopeWith<unknown>({
+    const observeResource = (resourceId: string, objects: readonly KubeObject[]): Observation => {
+      const resource = nova.managedResources.find((candidate) => candidate.id === resourceId);
+      if (resource === undefined) throw new Error(`no child ${resourceId}`);
+      return resource.observe(
+        createRenderContext<unknown>({
           kind: 'Nova',
           spec: nova.declaration.spec.parse({}),
           objects: [namespace, ...objects],
-          record: this.ledger,
-          peers: { database: mariadbSaying({ dataID: 'd1' }), identity: mariadbSaying({}) },
+          checkpoint: this.checkpoint,
+          dependencies: { database: readyMariaDbWithStatus({ dataID: 'd1' }), identity: readyMariaDbWithStatus({}) },
           settings: { allowPrivileged: true },
           annotations,
         }),
       );
     };
-    const { due } = look('compute-node', []);
-    if (due?.verb !== 'create') throw new Error('no DaemonSet');
-    const set = live(Builtin.DaemonSet, 'a-compute', { ...due.object, status });
-    const found = look(id, [set, ...pods, ...this.#jobs.values()]);
-    this.ledger = learn(this.ledger, found.learned ?? {});
-    return found;
+    const { action } = observeResource('compute-node', []);
+    if (action?.verb !== 'create') throw new Error('no DaemonSet');
+    const daemonSet = buildLiveObject(Builtin.DaemonSet, 'a-compute', { ...action.object, status });
+    const observation = observeResource(id, [daemonSet, ...pods, ...this.#jobs.values()]);
+    this.checkpoint = applyPatch(this.checkpoint, observation.checkpointPatch ?? {});
+    return observation;
   }
 
   /** Does what is due until nothing is; returns the hosts with which the Job was made, where it was. */
-  run(id: string, given: Given, says?: string): string | undefined {
+  runJob(id: string, nodes: ComputeNodes, terminationMessage?: string): string | undefined {
     let hosts: string | undefined;
-    for (let due = this.look(id, given).due; due !== undefined; due = this.look(id, given).due) {
-      if (due.verb === 'delete') for (const each of [id, `${id} Pod`]) this.#jobs.delete(each);
-      if (due.verb !== 'create') continue;
-      this.ledger = learn(this.ledger, due.noted ?? {});
-      const { spec } = due.object as unknown as { spec: { template: { spec: { containers: Container[] } } } };
+    for (let action = this.observe(id, nodes).action; action !== undefined; action = this.observe(id, nodes).action) {
+      if (action.verb === 'delete') for (const jobKey of [id, `${id} Pod`]) this.#jobs.delete(jobKey);
+      if (action.verb !== 'create') continue;
+      this.checkpoint = applyPatch(this.checkpoint, action.writeAhead ?? {});
+      const { spec } = action.object as unknown as { spec: { template: { spec: { containers: Container[] } } } };
       hosts = spec.template.spec.containers[0]?.env?.find(({ name }) => name === 'HOSTS')?.value;
-      this.begin(id, due.object);
-      if (says !== undefined) this.end(id, says);
+      this.startJob(id, action.object);
+      if (terminationMessage !== undefined) this.completeJob(id, terminationMessage);
     }
     return hosts;
   }
 
-  begin(id: string, { metadata, ...job }: KubeObject): void {
-    this.#jobs.set(id, live(Builtin.Job, metadata.name, { ...job, metadata }));
+  startJob(id: string, { metadata, ...job }: KubeObject): void {
+    this.#jobs.set(id, buildLiveObject(Builtin.Job, metadata.name, { ...job, metadata }));
   }
 
-  end(id: string, message: string): void {
+  completeJob(id: string, message: string): void {
     const job = this.#jobs.get(id);
     if (job === undefined) throw new Error(`no Job ${id}`);
     this.#jobs.set(id, { ...job, status: { conditions: [{ type: 'Complete', status: 'True' }] } });
-    const labels = { ...labelsOf(id), 'batch.kubernetes.io/controller-uid': job.metadata.uid ?? '' };
+    const labels = { ...componentLabels(id), 'batch.kubernetes.io/controller-uid': job.metadata.uid ?? '' };
     const terminated = { exitCode: 0, message };
     const status = { phase: 'Succeeded', containerStatuses: [{ name: id, state: { terminated } }] };
-    this.#jobs.set(`${id} Pod`, live(Builtin.Pod, `a-${id}-x`, { metadata: { labels }, status }));
+    this.#jobs.set(`${id} Pod`, buildLiveObject(Builtin.Pod, `a-${id}-x`, { metadata: { labels }, status }));
   }
 }
 
@@ -87,90 +87,93 @@ interface Container {
   readonly env?: { readonly name: string; readonly value?: string }[];
 }
 
-const labelsOf = (component: string) => ({
+const componentLabels = (component: string) => ({
   'app.kubernetes.io/name': 'nova',
   'app.kubernetes.io/instance': 'a',
   'app.kubernetes.io/component': component,
 });
 
-function computeOn(nodeName: string, ready: boolean): KubeObject {
+function computePodOn(nodeName: string, ready: boolean): KubeObject {
   const containerStatuses = [{ name: 'nova-compute', ready }];
-  const metadata = { labels: labelsOf('compute-node') };
-  return live(Builtin.Pod, `a-compute-${nodeName}`, { metadata, nodeName, status: { containerStatuses } });
+  const metadata = { labels: componentLabels('compute-node') };
+  return buildLiveObject(Builtin.Pod, `a-compute-${nodeName}`, { metadata, nodeName, status: { containerStatuses } });
 }
 
-const [one, both] = [{ ready: ['one'] }, { ready: ['one', 'two'] }];
+const [oneNode, bothNodes] = [{ ready: ['one'] }, { ready: ['one', 'two'] }];
 
 /** Both are mapped, and `two` has left. */
-function left(): Story {
-  const story = new Story();
-  expect(story.run('discover-hosts', both, '')).toBe('one two');
-  return story;
+function harnessWithMappedHosts(): NovaHarness {
+  const harness = new NovaHarness();
+  expect(harness.runJob('discover-hosts', bothNodes, '')).toBe('one two');
+  return harness;
 }
 
 describe('a compute that is gone', () => {
   it('is forgotten once, and no other Job runs for it', () => {
-    const story = left();
-    expect(story.run('forget-hosts', both, 'none')).toBeUndefined();
-    expect(story.run('forget-hosts', one, 'none')).toBe('two');
-    expect(story.run('forget-hosts', one, 'none')).toBeUndefined();
-    expect(story.run('discover-hosts', one, '')).toBeUndefined();
+    const harness = harnessWithMappedHosts();
+    expect(harness.runJob('forget-hosts', bothNodes, 'none')).toBeUndefined();
+    expect(harness.runJob('forget-hosts', oneNode, 'none')).toBe('two');
+    expect(harness.runJob('forget-hosts', oneNode, 'none')).toBeUndefined();
+    expect(harness.runJob('discover-hosts', oneNode, '')).toBeUndefined();
   });
 
   it('is mapped anew and forgotten anew each time that it was back', () => {
-    const story = left();
+    const harness = harnessWithMappedHosts();
     for (const _ of ['first', 'again', 'and again']) {
-      expect(story.run('forget-hosts', one, 'none')).toBe('two');
-      expect(story.run('forget-hosts', both, 'none')).toBeUndefined();
-      expect(story.run('discover-hosts', both, '')).toBe('one two');
-      expect(story.run('discover-hosts', both, '')).toBeUndefined();
+      expect(harness.runJob('forget-hosts', oneNode, 'none')).toBe('two');
+      expect(harness.runJob('forget-hosts', bothNodes, 'none')).toBeUndefined();
+      expect(harness.runJob('discover-hosts', bothNodes, '')).toBe('one two');
+      expect(harness.runJob('discover-hosts', bothNodes, '')).toBeUndefined();
     }
   });
 
   it('is forgotten, too, where another has taken its place', () => {
-    const story = left();
-    const other = { ready: ['one', 'three'] };
-    expect(story.look('forget-hosts', other).due).toBeUndefined();
-    expect(story.run('discover-hosts', other, '')).toBe('one three');
-    expect(story.run('forget-hosts', other, 'none')).toBe('two');
+    const harness = harnessWithMappedHosts();
+    const replacedNodes = { ready: ['one', 'three'] };
+    expect(harness.observe('forget-hosts', replacedNodes).action).toBeUndefined();
+    expect(harness.runJob('discover-hosts', replacedNodes, '')).toBe('one three');
+    expect(harness.runJob('forget-hosts', replacedNodes, 'none')).toBe('two');
   });
 
   // detects-mutation: compute-removed-during-rollout
   it.each([
-    { what: 'its Pod is there and not ready', given: { ready: ['one'], ill: ['two'] } },
-    { what: 'a node that is selected has no Pod yet', given: { ready: ['one'], selected: 2 } },
-    { what: 'another node is not ready', given: { ready: [], ill: ['one'] } },
-    { what: 'the count is newer than the Pods that were seen', given: { ready: [], selected: 1 } },
-  ])('may come back while $what', ({ given }) => {
-    expect(left().look('forget-hosts', given)).toMatchObject({ reason: 'NotNeeded', beside: true });
+    { what: 'its Pod is there and not ready', nodes: { ready: ['one'], notReady: ['two'] } },
+    { what: 'a node that is selected has no Pod yet', nodes: { ready: ['one'], selected: 2 } },
+    { what: 'another node is not ready', nodes: { ready: [], notReady: ['one'] } },
+    { what: 'the count is newer than the Pods that were seen', nodes: { ready: [], selected: 1 } },
+  ])('may come back while $what', ({ nodes }) => {
+    expect(harnessWithMappedHosts().observe('forget-hosts', nodes)).toMatchObject({
+      reason: 'NotNeeded',
+      nonBlocking: true,
+    });
   });
 
   it('is not taken for mapped once Nova was told to forget it, however that ended', () => {
-    const story = left();
-    expect(story.run('forget-hosts', one)).toBe('two');
-    expect(isOvertaken(story.ledger.jobs['forget-hosts'] ?? {})).toBe(true);
-    const { due } = story.look('forget-hosts', both);
-    expect(due).toMatchObject({ verb: 'delete', why: mentioning('two') });
-    story.run('forget-hosts', both);
-    expect(story.run('discover-hosts', both, '')).toBe('one two');
+    const harness = harnessWithMappedHosts();
+    expect(harness.runJob('forget-hosts', oneNode)).toBe('two');
+    expect(isJobRunInvalidated(harness.checkpoint.jobs['forget-hosts'] ?? {})).toBe(true);
+    const { action } = harness.observe('forget-hosts', bothNodes);
+    expect(action).toMatchObject({ verb: 'delete', why: mentioning('two') });
+    harness.runJob('forget-hosts', bothNodes);
+    expect(harness.runJob('discover-hosts', bothNodes, '')).toBe('one two');
   });
 
   it('stays with its servers, which is said, and is tried again on request', () => {
-    const story = left();
-    expect(story.run('forget-hosts', one, 'two=servers')).toBe('two');
+    const harness = harnessWithMappedHosts();
+    expect(harness.runJob('forget-hosts', oneNode, 'two=servers')).toBe('two');
     const message = mentioning('two', 'kubectl openstack retry nova/a');
-    expect(story.look('forget-hosts', one)).toMatchObject({
-      is: 'ready',
+    expect(harness.observe('forget-hosts', oneNode)).toMatchObject({
+      health: 'ready',
       message,
-      notes: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }],
+      events: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }],
     });
-    expect(story.look('forget-hosts', one).message).toMatchSnapshot();
-    const asked = { ...one, annotations: { [Annotation.retry]: 'now' } };
-    expect(story.run('forget-hosts', asked, 'none')).toBe('two');
-    expect(story.run('forget-hosts', asked, 'none')).toBeUndefined();
-    const after = story.look('forget-hosts', one);
+    expect(harness.observe('forget-hosts', oneNode).message).toMatchSnapshot();
+    const withRetry = { ...oneNode, annotations: { [Annotation.retry]: 'now' } };
+    expect(harness.runJob('forget-hosts', withRetry, 'none')).toBe('two');
+    expect(harness.runJob('forget-hosts', withRetry, 'none')).toBeUndefined();
+    const after = harness.observe('forget-hosts', oneNode);
     expect(after.reason).toBe('Succeeded');
     expect(after.message).not.toEqual(message);
-    expect(after.notes).toBeUndefined();
+    expect(after.events).toBeUndefined();
   });
 });

@@ -1,223 +1,260 @@
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
-import { answerForms } from '../../engine/answers.ts';
-import type { Child, Finding } from '../../engine/child.ts';
-import { isOvertaken, overtake, parseKey, type Key } from '../../engine/ledger.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { onDatabase } from '../data/database.ts';
-import { deletionOf } from '../deletion-of.ts';
-import { trustVariable } from '../tls/api-tls.ts';
-import { identityPrelude } from '../openstack/identity-script.ts';
-import { identityUrl } from '../openstack/identity.ts';
-import { optional } from '../optional.ts';
-import { job, jobOf } from '../pods/job.ts';
-import type { Program } from '../pods/pod-spec.ts';
-import { bin, configMounts } from '../pods/program.ts';
+import { jobOutputPatterns } from '../../engine/answers.ts';
+import type { ManagedResource, Observation } from '../../engine/child.ts';
+import { isJobRunInvalidated, invalidateJobRun, parseJobInputs, type JobInputs } from '../../engine/ledger.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import { databaseJobMutex } from '../data/database.ts';
+import { buildDeleteAction } from '../deletion-of.ts';
+import { apiCABundleEnv } from '../tls/api-tls.ts';
+import { keystoneClientPrelude } from '../openstack/identity-script.ts';
+import { keystoneDependencyUrl } from '../openstack/identity.ts';
+import { optionalResource } from '../optional.ts';
+import { jobResource, getLiveJob } from '../pods/job.ts';
+import type { ContainerOptions } from '../pods/pod-spec.ts';
+import { kollaVenvBinary, configFileMounts } from '../pods/program.ts';
 
 /** Computes, by the names that Nova knows them by. */
-interface HostsPart<Spec> {
+interface ComputeHostJobOptions<Spec> {
   /** Those that have to be mapped. */
-  readonly wanted: (scope: Scope<Spec>) => readonly string[];
+  readonly desiredHosts: (scope: RenderContext<Spec>) => readonly string[];
   /** Those that have a Pod, in whatever state, or are to have one. */
-  readonly there: (scope: Scope<Spec>) => readonly string[];
+  readonly presentHosts: (scope: RenderContext<Spec>) => readonly string[];
   /** Each that is to have a Pod has one that is ready: only then is one that has none gone for good. */
-  readonly isComplete: (scope: Scope<Spec>) => boolean;
+  readonly isComplete: (scope: RenderContext<Spec>) => boolean;
   /** The workload that they are Pods of. */
-  readonly computes: Child<Spec>;
-  readonly program: (scope: Scope<Spec>, name: string, script: string, env: Record<string, string>) => Program;
-  readonly url: (scope: Scope<Spec>) => string;
+  readonly computes: ManagedResource<Spec>;
+  readonly buildContainer: (
+    scope: RenderContext<Spec>,
+    name: string,
+    script: string,
+    env: Record<string, string>,
+  ) => ContainerOptions;
+  readonly apiUrl: (scope: RenderContext<Spec>) => string;
 }
 
 /** The Job by which the cell learns of computes, and the one by which Nova forgets those that are gone for good. */
-export function hostJobs<Spec>(part: HostsPart<Spec>): readonly Child<Spec>[] {
-  const discover = optional(
-    job<Spec>({
+export function computeHostJobs<Spec>(options: ComputeHostJobOptions<Spec>): readonly ManagedResource<Spec>[] {
+  const discoveryJob = optionalResource(
+    jobResource<Spec>({
       id: 'discover-hosts',
-      alone: onDatabase,
-      after: part.computes,
-      key: (scope) => mappingKey(scope, part.wanted(scope)),
-      program: (scope) =>
-        part.program(scope, 'discover-hosts', 'discover.sh', {
-          CELL_UUID: cellOf(scope),
-          HOSTS: part.wanted(scope).join(' '),
+      mutex: databaseJobMutex,
+      after: options.computes,
+      inputs: (scope) => discoveryJobInputs(scope, options.desiredHosts(scope)),
+      container: (scope) =>
+        options.buildContainer(scope, 'discover-hosts', 'discover.sh', {
+          CELL_UUID: getCellUuid(scope),
+          HOSTS: options.desiredHosts(scope).join(' '),
         }),
     }),
     (scope) =>
       // mutation-site: host-discovery-job-skipped
-      mappingKey(scope, part.wanted(scope))['hosts'] === ''
+      discoveryJobInputs(scope, options.desiredHosts(scope))['hosts'] === ''
         ? { reason: 'NotNeeded', message: 'There are no compute hosts to map to the Nova cell' }
         : undefined,
   );
-  return [discover, forgetting(part, discover)];
+  return [discoveryJob, deregistrationJob(options, discoveryJob)];
 }
 
-function cellOf<Spec>(scope: Scope<Spec>): string {
-  return scope.record.jobOutputs['cell-setup'] ?? '';
+function getCellUuid<Spec>(scope: RenderContext<Spec>): string {
+  return scope.checkpoint.jobOutputs['cell-setup'] ?? '';
 }
 
 /** What is on record of the computes. */
-interface Known {
+interface HostMappingState {
   /** All that were mapped. */
   readonly mapped: readonly string[];
   /** Those of them that Nova was told to forget since, and may have forgotten. */
-  readonly asked: readonly string[];
+  readonly deregistrationRequested: readonly string[];
   /** Those of `asked` that it certainly has. */
-  readonly forgotten: readonly string[];
+  readonly deregistered: readonly string[];
   /** Why it kept others of them, by host. */
-  readonly left: ReadonlyMap<string, string>;
+  readonly retained: ReadonlyMap<string, string>;
   /** Counts up with each mapping after one was forgotten: it is another run, though the hosts may be the same. */
   readonly round: number;
   /** What Nova was last told to forget in this round. */
-  readonly last: Key | undefined;
+  readonly lastDeregistration: JobInputs | undefined;
 }
 
-function known<Spec>(scope: Scope<Spec>): Known {
-  const { record } = scope;
-  const cell = cellOf(scope);
-  const [ran = {}, asking = {}] = [record.jobs['discover-hosts'], record.jobs['forget-hosts']];
-  const isOfCell = ran['cell'] === cell;
-  const isOfRound = isOfCell && asking['cell'] === cell && asking['round'] === ran['round'];
-  const asked = isOfRound ? namesIn(asking['hosts']) : [];
-  const isSure = isOfRound && !isOvertaken(asking);
-  const left = isSure ? whyLeft(record.jobOutputs['forget-hosts']) : new Map<string, string>();
+function readHostMappingState<Spec>(scope: RenderContext<Spec>): HostMappingState {
+  const { checkpoint } = scope;
+  const cell = getCellUuid(scope);
+  const [discoveryInputs = {}, deregistrationInputs = {}] = [
+    checkpoint.jobs['discover-hosts'],
+    checkpoint.jobs['forget-hosts'],
+  ];
+  const isSameCell = discoveryInputs['cell'] === cell;
+  const isSameRound =
+    isSameCell && deregistrationInputs['cell'] === cell && deregistrationInputs['round'] === discoveryInputs['round'];
+  const deregistrationRequested = isSameRound ? splitHostList(deregistrationInputs['hosts']) : [];
+  const isResultValid = isSameRound && !isJobRunInvalidated(deregistrationInputs);
+  const retained = isResultValid
+    ? parseRetainedHosts(checkpoint.jobOutputs['forget-hosts'])
+    : new Map<string, string>();
   return {
-    mapped: isOfCell ? namesIn(ran['hosts']) : [],
-    asked,
-    forgotten: isSure ? asked.filter((host) => !left.has(host)) : [],
-    left,
-    round: isOfCell ? Number(ran['round'] ?? 0) : 0,
-    last: isOfRound ? asking : undefined,
+    mapped: isSameCell ? splitHostList(discoveryInputs['hosts']) : [],
+    deregistrationRequested,
+    deregistered: isResultValid ? deregistrationRequested.filter((host) => !retained.has(host)) : [],
+    retained,
+    round: isSameCell ? Number(discoveryInputs['round'] ?? 0) : 0,
+    lastDeregistration: isSameRound ? deregistrationInputs : undefined,
   };
 }
 
-function namesIn(text = ''): string[] {
+function splitHostList(text = ''): string[] {
   return text.split(',').filter((name) => name !== '');
 }
 
-function keyOf(cell: string, hosts: readonly string[], round: number): Key {
+function buildJobInputs(cell: string, hosts: readonly string[], round: number): JobInputs {
   return { cell, hosts: [...new Set(hosts)].sort().join(','), ...(round === 0 ? {} : { round: String(round) }) };
 }
 
 /** While all that are wanted have been mapped, and none was forgotten since, the last run stands: fewer need no Job. */
-function mappingKey<Spec>(scope: Scope<Spec>, wanted: readonly string[]): Key {
-  const cell = cellOf(scope);
-  const { mapped, asked, forgotten, round } = known(scope);
-  if (wanted.every((host) => mapped.includes(host) && !asked.includes(host))) return keyOf(cell, mapped, round);
-  const kept = mapped.filter((host) => !forgotten.includes(host));
-  return keyOf(cell, [...kept, ...wanted], asked.length === 0 ? round : round + 1);
+function discoveryJobInputs<Spec>(scope: RenderContext<Spec>, desiredHosts: readonly string[]): JobInputs {
+  const cell = getCellUuid(scope);
+  const { mapped, deregistrationRequested, deregistered, round } = readHostMappingState(scope);
+  if (desiredHosts.every((host) => mapped.includes(host) && !deregistrationRequested.includes(host)))
+    return buildJobInputs(cell, mapped, round);
+  const stillMapped = mapped.filter((host) => !deregistered.includes(host));
+  return buildJobInputs(
+    cell,
+    [...stillMapped, ...desiredHosts],
+    deregistrationRequested.length === 0 ? round : round + 1,
+  );
 }
 
 /**
  * Job `-forget-hosts`: takes computes that are gone for good out of Nova's list, their cell and Placement. Nothing waits
  * for it. That it begins is on record before it does, so that one that comes back is mapped anew, however it ended.
  */
-function forgetting<Spec>(part: HostsPart<Spec>, discover: Child<Spec>): Child<Spec> {
-  const gone = (scope: Scope<Spec>): readonly string[] => {
-    const there = part.there(scope);
-    return known(scope).mapped.filter((host) => !there.includes(host));
+function deregistrationJob<Spec>(
+  options: ComputeHostJobOptions<Spec>,
+  discoveryJob: ManagedResource<Spec>,
+): ManagedResource<Spec> {
+  const removedHosts = (scope: RenderContext<Spec>): readonly string[] => {
+    const presentHosts = options.presentHosts(scope);
+    return readHostMappingState(scope).mapped.filter((host) => !presentHosts.includes(host));
   };
-  const task = job<Spec>({
+  const baseJob = jobResource<Spec>({
     id: 'forget-hosts',
-    alone: onDatabase,
-    after: discover,
-    key: (scope) => {
-      const { left, round, last } = known(scope);
+    mutex: databaseJobMutex,
+    after: discoveryJob,
+    inputs: (scope) => {
+      const { retained, round, lastDeregistration } = readHostMappingState(scope);
       // Who has moved the servers away asks for another try.
-      const isOpen = last === undefined || left.size > 0;
-      const retry = isOpen ? scope.cr.metadata.annotations?.[Annotation.retry] : last['retry'];
-      return { ...keyOf(cellOf(scope), gone(scope), round), ...(retry === undefined ? {} : { retry }) };
+      const canRetry = lastDeregistration === undefined || retained.size > 0;
+      const retry = canRetry ? scope.cr.metadata.annotations?.[Annotation.retry] : lastDeregistration['retry'];
+      return {
+        ...buildJobInputs(getCellUuid(scope), removedHosts(scope), round),
+        ...(retry === undefined ? {} : { retry }),
+      };
     },
-    says: { what: 'the list of compute services that could not be deleted', form: answerForms.hosts },
-    program: (scope) => forgetProgram(scope, part, gone(scope)),
+    output: { description: 'the list of compute services that could not be deleted', pattern: jobOutputPatterns.hosts },
+    container: (scope) => deregistrationContainer(scope, options, removedHosts(scope)),
   });
-  const look = (scope: Scope<Spec>): Finding => {
-    const by = { kind: Builtin.Job.kind, name: task.nameIn(scope) };
-    const quiet = {
-      is: 'ready',
-      settled: true,
+  const observeJob = (scope: RenderContext<Spec>): Observation => {
+    const jobRef = { kind: Builtin.Job.kind, name: baseJob.name(scope) };
+    const notNeeded = {
+      health: 'ready',
+      completed: true,
       reason: 'NotNeeded',
       message: 'No compute service needs to be deregistered',
-      by,
+      involvedObject: jobRef,
     } as const;
-    const live = jobOf(scope, task.id);
-    const told = parseKey(live?.metadata.annotations?.[Annotation.key])?.['hosts'];
-    const { asked, last } = known(scope);
-    const back = [...asked, ...namesIn(told)].find((host) => part.there(scope).includes(host));
-    if (back !== undefined) {
-      const again = last === undefined ? {} : { learned: { jobs: { [task.id]: overtake(last) } } };
-      if (live === undefined || live.metadata.deletionTimestamp !== undefined) return { ...quiet, ...again };
+    const live = getLiveJob(scope, baseJob.id);
+    const runningJobHosts = parseJobInputs(live?.metadata.annotations?.[Annotation.key])?.['hosts'];
+    const { deregistrationRequested, lastDeregistration } = readHostMappingState(scope);
+    const returnedHost = [...deregistrationRequested, ...splitHostList(runningJobHosts)].find((host) =>
+      options.presentHosts(scope).includes(host),
+    );
+    if (returnedHost !== undefined) {
+      const invalidation =
+        lastDeregistration === undefined
+          ? {}
+          : { checkpointPatch: { jobs: { [baseJob.id]: invalidateJobRun(lastDeregistration) } } };
+      if (live === undefined || live.metadata.deletionTimestamp !== undefined) return { ...notNeeded, ...invalidation };
       // Its service would be taken away under a compute that has just started.
       return {
-        ...quiet,
-        ...again,
-        due: deletionOf(
+        ...notNeeded,
+        ...invalidation,
+        action: buildDeleteAction(
           Builtin.Job,
           live,
           'Foreground',
-          `canceling the deregistration because compute host ${back} has returned`,
+          `canceling the deregistration because compute host ${returnedHost} has returned`,
         ),
       };
     }
     // mutation-site: compute-removed-during-rollout
-    if (gone(scope).length === 0 || !part.isComplete(scope)) return quiet;
-    const found = task.look(scope);
-    if (found.due?.verb === 'create') {
-      const key = parseKey(found.key) ?? {};
-      return { ...found, due: { ...found.due, noted: { jobs: { [task.id]: overtake(key) } } } };
+    if (removedHosts(scope).length === 0 || !options.isComplete(scope)) return notNeeded;
+    const observation = baseJob.observe(scope);
+    if (observation.action?.verb === 'create') {
+      const inputs = parseJobInputs(observation.jobInputs) ?? {};
+      return {
+        ...observation,
+        action: { ...observation.action, writeAhead: { jobs: { [baseJob.id]: invalidateJobRun(inputs) } } },
+      };
     }
-    const said = found.learned?.jobOutputs?.[task.id] ?? scope.record.jobOutputs[task.id];
-    return found.is === 'ready' ? { ...found, ...kept(scope, whyLeft(said)) } : found;
+    const jobOutput = observation.checkpointPatch?.jobOutputs?.[baseJob.id] ?? scope.checkpoint.jobOutputs[baseJob.id];
+    return observation.health === 'ready'
+      ? { ...observation, ...describeRetainedHosts(scope, parseRetainedHosts(jobOutput)) }
+      : observation;
   };
-  return { ...task, look: (scope) => ({ ...look(scope), beside: true }) };
+  return { ...baseJob, observe: (scope) => ({ ...observeJob(scope), nonBlocking: true }) };
 }
 
 /** What is to be done about computes that Nova was not let forget. */
-function kept<Spec>(
-  scope: Scope<Spec>,
-  left: ReadonlyMap<string, string>,
-): Pick<Finding, 'message' | 'notes'> | undefined {
-  if (left.size === 0) return undefined;
-  const of = (why: string): string => [...left].flatMap(([host, is]) => (is === why ? [host] : [])).join(', ');
-  const [servers, up] = [of('servers'), of('up')];
+function describeRetainedHosts<Spec>(
+  scope: RenderContext<Spec>,
+  retained: ReadonlyMap<string, string>,
+): Pick<Observation, 'message' | 'events'> | undefined {
+  if (retained.size === 0) return undefined;
+  const hostsWithReason = (reason: string): string =>
+    [...retained].flatMap(([host, hostReason]) => (hostReason === reason ? [host] : [])).join(', ');
+  const [withInstances, stillUp] = [hostsWithReason('servers'), hostsWithReason('up')];
   const message = [
-    ...(servers === ''
+    ...(withInstances === ''
       ? []
       : [
-          `Cannot deregister removed compute hosts that still have instances: ${servers}. Evacuate or delete the instances`,
+          `Cannot deregister removed compute hosts that still have instances: ${withInstances}. Evacuate or delete the instances`,
         ]),
-    ...(up === ''
+    ...(stillUp === ''
       ? []
       : [
-          `Cannot deregister compute hosts that have no Pod but are still up in Nova: ${up}. Stop nova-compute on these hosts`,
+          `Cannot deregister compute hosts that have no Pod but are still up in Nova: ${stillUp}. Stop nova-compute on these hosts`,
         ]),
     `To retry the deregistration afterward, run 'kubectl openstack retry nova/${scope.name}'`,
   ].join('. ');
-  return { message, notes: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }] };
+  return { message, events: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }] };
 }
 
-function whyLeft(said = ''): ReadonlyMap<string, string> {
+function parseRetainedHosts(jobOutput = ''): ReadonlyMap<string, string> {
   return new Map(
-    namesIn(said).flatMap((entry): [string, string][] => {
-      const [host = '', why] = entry.split('=');
-      return why === undefined ? [] : [[host, why]];
+    splitHostList(jobOutput).flatMap((entry): [string, string][] => {
+      const [host = '', reason] = entry.split('=');
+      return reason === undefined ? [] : [[host, reason]];
     }),
   );
 }
 
-function forgetProgram<Spec>(scope: Scope<Spec>, part: HostsPart<Spec>, hosts: readonly string[]): Program {
-  const made = part.program(scope, 'forget-hosts', 'forget.py', {
-    AUTH_URL: `${identityUrl(scope)}/v3`,
-    NOVA_URL: part.url(scope),
+function deregistrationContainer<Spec>(
+  scope: RenderContext<Spec>,
+  options: ComputeHostJobOptions<Spec>,
+  hosts: readonly string[],
+): ContainerOptions {
+  const container = options.buildContainer(scope, 'forget-hosts', 'forget.py', {
+    AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,
+    NOVA_URL: options.apiUrl(scope),
     HOSTS: hosts.join(' '),
-    ...trustVariable(scope),
+    ...apiCABundleEnv(scope),
   });
-  const secret = childName(scope, 'service-password');
+  const secret = managedResourceName(scope, 'service-password');
   return {
-    ...made,
-    command: [bin('python3'), '/etc/nova/forget.py'],
+    ...container,
+    command: [kollaVenvBinary('python3'), '/etc/nova/forget.py'],
     mounts: [
-      ...configMounts(scope, { '/etc/nova/forget.py': 'forget.py' }),
-      { at: '/etc/nova/service-password', secret, file: 'password' },
+      ...configFileMounts(scope, { '/etc/nova/forget.py': 'forget.py' }),
+      { path: '/etc/nova/service-password', secret, file: 'password' },
     ],
   };
 }
@@ -226,7 +263,7 @@ function forgetProgram<Spec>(scope: Scope<Spec>, part: HostsPart<Spec>, hosts: r
  * Nova takes the service, its place in the cell and in aggregates, and its provider in Placement away at once. It refuses
  * while there are servers. One that reports is left alone: it would go on without a service until it is started anew.
  */
-export const forgetScript = `${identityPrelude}
+export const deregisterComputeHostsScript = `${keystoneClientPrelude}
 import os
 import signal
 

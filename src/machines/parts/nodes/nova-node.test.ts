@@ -1,40 +1,50 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
-import { live, mariadbSaying, marksOf, scopeWith } from '../../../../test/support/scope.ts';
-import { Shell } from '../../../../test/support/shell.ts';
+import {
+  buildLiveObject,
+  readyMariaDbWithStatus,
+  ownershipAnnotationsFor,
+  createRenderContext,
+} from '../../../../test/support/scope.ts';
+import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import type { Finding } from '../../engine/child.ts';
-import type { Text } from '../../engine/text.ts';
+import type { Observation } from '../../engine/child.ts';
+import type { SecretTemplate } from '../../engine/text.ts';
 import { nova } from '../../nova.ts';
-import { ownNodeScript } from './nova-node.ts';
+import { checkNodeOwnershipScript } from './nova-node.ts';
 
-const namespace = live(Builtin.Namespace, 'ns', {
+const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
   metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
 });
 
-function look(id: string, spec: object, objects: readonly KubeObject[] = [], record: object = {}): Finding {
-  const child = nova.children.find((each) => each.id === id);
-  if (child === undefined) throw new Error(`no child ${id}`);
-  return child.look(
-    scopeWith<unknown>({
+function observeResource(
+  id: string,
+  spec: object,
+  objects: readonly KubeObject[] = [],
+  checkpoint: object = {},
+): Observation {
+  const resource = nova.managedResources.find((candidate) => candidate.id === id);
+  if (resource === undefined) throw new Error(`no child ${id}`);
+  return resource.observe(
+    createRenderContext<unknown>({
       kind: 'Nova',
       spec: nova.declaration.spec.parse(spec),
       objects: [namespace, ...objects],
-      record,
-      peers: { database: mariadbSaying({ dataID: 'd1' }), identity: mariadbSaying({}) },
+      checkpoint,
+      dependencies: { database: readyMariaDbWithStatus({ dataID: 'd1' }), identity: readyMariaDbWithStatus({}) },
       settings: { allowPrivileged: true },
     }),
   );
 }
 
-function podOf(spec: object): V1PodSpec {
-  const { due } = look('compute-node', spec);
-  if (due?.verb !== 'create') throw new Error('not created');
-  return (due.object['spec'] as { template: { spec: V1PodSpec } }).template.spec;
+function renderPodSpec(spec: object): V1PodSpec {
+  const { action } = observeResource('compute-node', spec);
+  if (action?.verb !== 'create') throw new Error('not created');
+  return (action.object['spec'] as { template: { spec: V1PodSpec } }).template.spec;
 }
 
-function computeOn(nodeName: string, ready = true, metadata: object = {}): KubeObject {
+function computePodOn(nodeName: string, ready = true, metadata: object = {}): KubeObject {
   const labels = {
     'app.kubernetes.io/name': 'nova',
     'app.kubernetes.io/instance': 'a',
@@ -44,7 +54,7 @@ function computeOn(nodeName: string, ready = true, metadata: object = {}): KubeO
     { name: 'nova-libvirt', ready: true },
     { name: 'nova-compute', ready },
   ];
-  return live(Builtin.Pod, `a-compute-${nodeName}`, {
+  return buildLiveObject(Builtin.Pod, `a-compute-${nodeName}`, {
     metadata: { labels, ...metadata },
     nodeName,
     status: { containerStatuses },
@@ -52,27 +62,27 @@ function computeOn(nodeName: string, ready = true, metadata: object = {}): KubeO
 }
 
 /** Configuration files, without the passwords in them. */
-function configOf(virtType: string): (name: string) => string {
+function renderConfig(virtType: string): (name: string) => string {
   const secrets = ['db-password', 'service-password'].map((name) =>
-    live(Builtin.Secret, `a-${name}`, { digests: { password: 'd', 'cache-key': 'd' } }),
+    buildLiveObject(Builtin.Secret, `a-${name}`, { digests: { password: 'd', 'cache-key': 'd' } }),
   );
-  const others = ['RabbitMQ credentials', 'Neutron metadata-secret'].map((what) => {
-    const [kind = '', id = ''] = what.split(' ');
+  const dependencySecrets = ['RabbitMQ credentials', 'Neutron metadata-secret'].map((description) => {
+    const [kind = '', id = ''] = description.split(' ');
     const name = `mariadb-${id}`;
-    const annotations = marksOf(Builtin.Secret, name, `${kind}/mariadb`);
-    return live(Builtin.Secret, name, {
+    const annotations = ownershipAnnotationsFor(Builtin.Secret, name, `${kind}/mariadb`);
+    return buildLiveObject(Builtin.Secret, name, {
       metadata: { annotations },
       digests: { username: 'd', password: 'd', secret: 'd' },
     });
   });
-  const { due } = look('config', { virtType }, [...secrets, ...others]);
-  if (due?.verb !== 'create') throw new Error('not written');
-  return (name) => ((due.files?.[name] ?? []) as Text).filter((part) => typeof part === 'string').join('');
+  const { action } = observeResource('config', { virtType }, [...secrets, ...dependencySecrets]);
+  if (action?.verb !== 'create') throw new Error('not written');
+  return (name) => ((action.files?.[name] ?? []) as SecretTemplate).filter((part) => typeof part === 'string').join('');
 }
 
 describe('a compute on a node', () => {
   it('is libvirt and nova-compute with all of the node', () => {
-    const pod = podOf({ virtType: 'kvm' });
+    const pod = renderPodSpec({ virtType: 'kvm' });
     expect(pod).toMatchObject({ hostNetwork: true, hostPID: true, hostIPC: true });
     expect(pod.nodeSelector).toEqual({ 'openstack.k8s.io/compute': 'ns.a' });
     expect(pod.containers.map(({ name, securityContext }) => [name, securityContext?.privileged])).toEqual([
@@ -82,7 +92,7 @@ describe('a compute on a node', () => {
   });
 
   it('is called like its node, and keeps what it is there', () => {
-    const [, compute] = podOf({ virtType: 'kvm' }).containers;
+    const [, compute] = renderPodSpec({ virtType: 'kvm' }).containers;
     const env = Object.fromEntries(
       (compute?.env ?? []).map(({ name, valueFrom }) => [name, valueFrom?.fieldRef?.fieldPath]),
     );
@@ -95,14 +105,14 @@ describe('a compute on a node', () => {
   });
 
   it('has a place for its servers, which belongs to Nova, before it starts', () => {
-    const [instances] = podOf({ virtType: 'kvm' }).initContainers ?? [];
+    const [instances] = renderPodSpec({ virtType: 'kvm' }).initContainers ?? [];
     expect(instances?.command?.[2]).toContain('\ninstall -d -o nova -g nova /var/lib/nova /var/lib/nova/instances\n');
     // Only privileged containers may propagate mounts, which it does not need.
     expect(instances?.volumeMounts).toEqual([{ name: 'var-lib-nova', mountPath: '/var/lib/nova' }]);
   });
 
   it('sees no file with the password of a database', () => {
-    const keys = podOf({ virtType: 'kvm' }).volumes?.flatMap(({ secret }) => secret?.items ?? []);
+    const keys = renderPodSpec({ virtType: 'kvm' }).volumes?.flatMap(({ secret }) => secret?.items ?? []);
     expect(keys?.map(({ key }) => key)).toEqual([
       'nova-libvirt.json',
       'libvirtd.conf',
@@ -114,7 +124,7 @@ describe('a compute on a node', () => {
   });
 
   it.each(['kvm', 'qemu'])('of %s is configured so, and reached by nobody over the network', (virtType) => {
-    const text = configOf(virtType);
+    const text = renderConfig(virtType);
     expect(text('nova-compute.conf')).toContain('compute_driver = libvirt.LibvirtDriver\n');
     expect(text('nova-compute.conf')).toContain(`virt_type = ${virtType}\n`);
     expect(text('libvirtd.conf')).toContain('listen_tcp = 0\n');
@@ -125,82 +135,95 @@ describe('a compute on a node', () => {
   it.each(['kvm', 'qemu', 'fake'])(
     'of %s has no way to a database: whoever broke out of a server would have it',
     (virtType) => {
-      expect(configOf(virtType)('nova-compute.conf')).not.toMatch(/database\]|mysql/);
-      expect(configOf(virtType)('nova.conf')).toMatch(/^\[database\]\nconnection = mysql/m);
+      expect(renderConfig(virtType)('nova-compute.conf')).not.toMatch(/database\]|mysql/);
+      expect(renderConfig(virtType)('nova.conf')).toMatch(/^\[database\]\nconnection = mysql/m);
     },
   );
 
   it('is not there where computes pretend, nor the other way round', () => {
-    expect(look('compute-node', { virtType: 'fake' })).toMatchObject({ settled: true, reason: 'NotNeeded' });
-    expect(look('compute', { virtType: 'kvm' })).toMatchObject({ settled: true, reason: 'NotNeeded' });
+    expect(observeResource('compute-node', { virtType: 'fake' })).toMatchObject({
+      completed: true,
+      reason: 'NotNeeded',
+    });
+    expect(observeResource('compute', { virtType: 'kvm' })).toMatchObject({ completed: true, reason: 'NotNeeded' });
   });
 });
 
 describe('the Job that maps computes', () => {
-  const answers = { jobOutputs: { 'cell-setup': 'cell' } };
+  const cellCheckpoint = { jobOutputs: { 'cell-setup': 'cell' } };
   /** As it is where every labelled node has its compute. */
-  const complete = { ...answers, completed: { 'compute-node': podOf({}).containers[0]?.image } };
-  const set = (): KubeObject => {
-    const { due } = look('compute-node', {});
-    if (due?.verb !== 'create') throw new Error('not created');
-    return live(Builtin.DaemonSet, 'a-compute', due.object as unknown as Record<string, unknown>);
+  const rolledOutCheckpoint = {
+    ...cellCheckpoint,
+    completed: { 'compute-node': renderPodSpec({}).containers[0]?.image },
+  };
+  const computeDaemonSet = (): KubeObject => {
+    const { action } = observeResource('compute-node', {});
+    if (action?.verb !== 'create') throw new Error('not created');
+    return buildLiveObject(Builtin.DaemonSet, 'a-compute', action.object as unknown as Record<string, unknown>);
   };
 
   // detects-mutation: host-discovery-job-skipped
   it('stands for the nodes whose compute is ready', () => {
     const pods = [
-      computeOn('two'),
-      computeOn('one'),
-      computeOn('ill', false),
-      computeOn('going', true, { deletionTimestamp: 'now', labels: computeOn('x').metadata.labels }),
+      computePodOn('two'),
+      computePodOn('one'),
+      computePodOn('ill', false),
+      computePodOn('going', true, { deletionTimestamp: 'now', labels: computePodOn('x').metadata.labels }),
     ];
-    const { key } = look('discover-hosts', {}, [set(), ...pods], complete);
-    expect(JSON.parse(key ?? '{}')).toEqual({ cell: 'cell', hosts: 'one,two' });
+    const { jobInputs } = observeResource('discover-hosts', {}, [computeDaemonSet(), ...pods], rolledOutCheckpoint);
+    expect(JSON.parse(jobInputs ?? '{}')).toEqual({ cell: 'cell', hosts: 'one,two' });
   });
 
   it('does not run again for fewer', () => {
     const jobs = { 'discover-hosts': { cell: 'cell', hosts: 'one,two' } };
-    for (const pods of [[computeOn('one')], []]) {
-      expect(look('discover-hosts', {}, [set(), ...pods], { ...complete, jobs })).toMatchObject({
-        is: 'ready',
+    for (const pods of [[computePodOn('one')], []]) {
+      expect(
+        observeResource('discover-hosts', {}, [computeDaemonSet(), ...pods], { ...rolledOutCheckpoint, jobs }),
+      ).toMatchObject({
+        health: 'ready',
         reason: 'Succeeded',
       });
     }
   });
 
   it('is not needed where there never was a compute', () => {
-    expect(look('discover-hosts', {}, [set()], complete)).toMatchObject({ settled: true, reason: 'NotNeeded' });
+    expect(observeResource('discover-hosts', {}, [computeDaemonSet()], rolledOutCheckpoint)).toMatchObject({
+      completed: true,
+      reason: 'NotNeeded',
+    });
   });
 });
 
 describe('a node that is labelled for another cloud', () => {
-  const place = { '/var/lib/nova': 'nova' };
-  const run = (shell: Shell, cloud: string) => shell.run(ownNodeScript, place, { CLOUD: cloud });
-  const identity = (shell: Shell): string => shell.path('nova/compute_id');
+  const pathMappings = { '/var/lib/nova': 'nova' };
+  const run = (shell: ShellScriptRunner, cloud: string) =>
+    shell.run(checkNodeOwnershipScript, pathMappings, { CLOUD: cloud });
+  const computeIdPath = (shell: ShellScriptRunner): string => shell.path('nova/compute_id');
 
   /** A node with a compute ID and these instances, and no marker file yet. */
-  function node(...servers: readonly string[]): Shell {
-    const shell = new Shell({});
-    for (const server of ['', ...servers]) mkdirSync(shell.path(`nova/instances/${server}`), { recursive: true });
-    writeFileSync(identity(shell), 'id');
+  function createNode(...instanceIds: readonly string[]): ShellScriptRunner {
+    const shell = new ShellScriptRunner({});
+    for (const instanceId of ['', ...instanceIds])
+      mkdirSync(shell.path(`nova/instances/${instanceId}`), { recursive: true });
+    writeFileSync(computeIdPath(shell), 'id');
     return shell;
   }
 
   it('runs no compute beside the disks of servers that are not its own, and says whose they are', () => {
-    const shell = node('7d2c4a0e-5a3b-4f7e-9a51-0d0f3c1b2a44');
+    const shell = createNode('7d2c4a0e-5a3b-4f7e-9a51-0d0f3c1b2a44');
     expect([run(shell, 'a/nova').status, run(shell, 'a/nova').status]).toEqual([0, 0]);
-    const refused = run(shell, 'b/nova');
-    expect(refused).toMatchObject({
+    const rejected = run(shell, 'b/nova');
+    expect(rejected).toMatchObject({
       status: 1,
       stdout: expect.stringContaining('a/nova') as string,
     });
     expect(run(shell, 'a/nova').status).toBe(0);
-    expect(existsSync(identity(shell))).toBe(true);
+    expect(existsSync(computeIdPath(shell))).toBe(true);
   });
 
   it('becomes a compute of the new one, with an identity of its own, where no server is left', () => {
-    const shell = node();
+    const shell = createNode();
     run(shell, 'a/nova');
-    expect([run(shell, 'b/nova').status, existsSync(identity(shell))]).toEqual([0, false]);
+    expect([run(shell, 'b/nova').status, existsSync(computeIdPath(shell))]).toEqual([0, false]);
   });
 });

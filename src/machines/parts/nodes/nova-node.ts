@@ -1,29 +1,35 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { Child, Files } from '../../engine/child.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import type { Ini } from '../../engine/text.ts';
-import { sourceOf } from '../data/config.ts';
-import { authorityPaths } from '../data/encryption.ts';
-import { screenSecurity, screenVariable, type ConsoleSpec } from '../openstack/consoles.ts';
-import { kollaFiles, kollaPod, type KollaFile, type KollaProgram, type NodeMount } from '../pods/kolla-pod.ts';
-import type { Imaged } from '../data/releases.ts';
-import { siblingImage } from '../pods/pod-spec.ts';
-import { nodesOf, podsOf } from '../pods/pods.ts';
-import { clearing } from '../tls/error-queue.ts';
-import { daemonPodsOf, daemonSet, isNodeUnreachable } from '../pods/daemon-set.ts';
-import { nodeLabel, nodePart } from './node-part.ts';
-import { openVSwitchRun } from './ovn-node.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import type { IniSections } from '../../engine/text.ts';
+import { configSourceDigest } from '../data/config.ts';
+import { caFilesByMountPath } from '../data/encryption.ts';
+import { qemuVncTlsConfig, computeVncEnv, type VncConsoleSpec } from '../openstack/consoles.ts';
+import {
+  kollaConfigFiles,
+  kollaPodSpec,
+  type KollaFile,
+  type KollaContainer,
+  type HostMount,
+} from '../pods/kolla-pod.ts';
+import type { ImageSpec } from '../data/releases.ts';
+import { relatedServiceImage } from '../pods/pod-spec.ts';
+import { nodesWithReadyPods, listComponentPods } from '../pods/pods.ts';
+import { opensslErrorWorkaround } from '../tls/error-queue.ts';
+import { getDaemonSetPods, daemonSetResource, isPodNodeDown } from '../pods/daemon-set.ts';
+import { nodeRoleLabel, privilegedNodeAgent } from './node-part.ts';
+import { openVSwitchRunMount } from './ovn-node.ts';
 
 /** What Nova says that matters on nodes. */
-export interface NovaSpec extends Imaged, ConsoleSpec {
+export interface ComputeNodeSpec extends ImageSpec, VncConsoleSpec {
   readonly tolerations?: readonly object[] | undefined;
 }
 
-const id = 'compute-node';
-const suffix = 'compute';
+const computeNodeId = 'compute-node';
+const daemonSetSuffix = 'compute';
 
 /** Sections of the nova.conf of a compute that runs servers with libvirt. */
-export function libvirtSections(virtType: string): Ini {
+export function libvirtConfigSections(virtType: string): IniSections {
   return {
     libvirt: { virt_type: virtType },
     privsep_entrypoint: {
@@ -33,80 +39,94 @@ export function libvirtSections(virtType: string): Ini {
 }
 
 /** Files of the Secret `-config` for the computes on nodes. */
-export function computeNodeFiles<Spec extends NovaSpec>(scope: Scope<Spec>): Files {
-  const { lines, files } = screenSecurity(scope);
-  return { ...kollaFiles(programs(scope)), 'libvirtd.conf': [libvirtdConf], 'qemu.conf': [qemuConf + lines], ...files };
+export function computeNodeConfigFiles<Spec extends ComputeNodeSpec>(scope: RenderContext<Spec>): FileTemplates {
+  const { qemuConfLines, files } = qemuVncTlsConfig(scope);
+  return {
+    ...kollaConfigFiles(computeContainers(scope)),
+    'libvirtd.conf': [libvirtdConf],
+    'qemu.conf': [qemuConf + qemuConfLines],
+    ...files,
+  };
 }
 
 /** libvirt and nova-compute, on each node that is labelled for this Nova. */
-export function computeNode<Spec extends NovaSpec>(part: {
-  readonly files: (scope: Scope<Spec>) => Files;
+export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
+  readonly files: (scope: RenderContext<Spec>) => FileTemplates;
   /** The ports by which it is known to be connected. */
-  readonly ports: (scope: Scope<Spec>) => readonly number[];
-}): Child<Spec> {
-  return nodePart(
-    daemonSet<Spec>({
-      id,
-      suffix,
-      image: (scope) => siblingImage(scope, 'nova-api', 'nova-libvirt'),
-      config: (scope) => sourceOf(scope, part.files, 'nova-compute.conf', ...Object.keys(computeNodeFiles(scope))),
+  readonly ports: (scope: RenderContext<Spec>) => readonly number[];
+}): ManagedResource<Spec> {
+  return privilegedNodeAgent(
+    daemonSetResource<Spec>({
+      id: computeNodeId,
+      suffix: daemonSetSuffix,
+      image: (scope) => relatedServiceImage(scope, 'nova-api', 'nova-libvirt'),
+      config: (scope) =>
+        configSourceDigest(scope, options.files, 'nova-compute.conf', ...Object.keys(computeNodeConfigFiles(scope))),
       pod: (scope) =>
-        kollaPod(scope, {
-          nodeSelector: nodes(scope),
+        kollaPodSpec(scope, {
+          nodeSelector: computeNodeSelector(scope),
           tolerations: scope.cr.spec.tolerations,
-          host: 'everything',
-          before: [
+          hostNamespaces: 'everything',
+          initContainers: [
             {
               name: 'instances',
-              image: siblingImage(scope, 'nova-api', 'nova-compute'),
-              script: ownNodeScript + instancesScript,
+              image: relatedServiceImage(scope, 'nova-api', 'nova-compute'),
+              script: checkNodeOwnershipScript + createInstancesDirScript,
               env: { CLOUD: `${scope.namespace}/${scope.name}` },
-              mounts: [{ at: state.at }],
+              mounts: [{ path: novaStateMount.path }],
             },
           ],
-          programs: programs(scope, part.ports(scope)),
+          containers: computeContainers(scope, options.ports(scope)),
         }),
     }),
-    { what: 'nova-compute with libvirt', nodes },
+    { displayName: 'nova-compute with libvirt', nodeSelector: computeNodeSelector },
   );
 }
 
 /** Returns the reachable nodes whose compute is ready. Nova uses the node name as the host name. */
-export function computeHosts<Spec>(scope: Scope<Spec>): string[] {
-  return nodesOf(podsOf(scope, id).filter((pod) => !isNodeUnreachable(scope, pod)));
+export function listReadyComputeHosts<Spec>(scope: RenderContext<Spec>): string[] {
+  return nodesWithReadyPods(listComponentPods(scope, computeNodeId).filter((pod) => !isPodNodeDown(scope, pod)));
 }
 
 /** Nodes that have a Pod of it, in whatever state. */
-export function computeNodes<Spec>(scope: Scope<Spec>): string[] {
-  return podsOf(scope, id).flatMap((pod) => (typeof pod['nodeName'] === 'string' ? pod['nodeName'] : []));
+export function listNodesWithComputePod<Spec>(scope: RenderContext<Spec>): string[] {
+  return listComponentPods(scope, computeNodeId).flatMap((pod) =>
+    typeof pod['nodeName'] === 'string' ? pod['nodeName'] : [],
+  );
 }
 
 /** Returns true if the cache has a ready or unreachable Pod for every node. The Pod cache can lag behind the DaemonSet. */
-export function hasEveryNode<Spec>(scope: Scope<Spec>): boolean {
-  const set = scope.lookup.get(Builtin.DaemonSet, { namespace: scope.namespace, name: childName(scope, suffix) });
-  const { total, unreachableNodes } = daemonPodsOf(scope, id, set);
-  return set !== undefined && total === computeHosts(scope).length + unreachableNodes.length;
+export function hasComputePodOnEveryNode<Spec>(scope: RenderContext<Spec>): boolean {
+  const liveDaemonSet = scope.lookup.get(Builtin.DaemonSet, {
+    namespace: scope.namespace,
+    name: managedResourceName(scope, daemonSetSuffix),
+  });
+  const { total, unreachableNodes } = getDaemonSetPods(scope, computeNodeId, liveDaemonSet);
+  return liveDaemonSet !== undefined && total === listReadyComputeHosts(scope).length + unreachableNodes.length;
 }
 
-function nodes<Spec>(scope: Scope<Spec>): Record<string, string> {
-  return nodeLabel('compute', scope.namespace, scope.name);
+function computeNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {
+  return nodeRoleLabel('compute', scope.namespace, scope.name);
 }
 
-function programs<Spec extends NovaSpec>(scope: Scope<Spec>, ports: readonly number[] = []): KollaProgram[] {
+function computeContainers<Spec extends ComputeNodeSpec>(
+  scope: RenderContext<Spec>,
+  ports: readonly number[] = [],
+): KollaContainer[] {
   return [
-    libvirt(siblingImage(scope, 'nova-api', 'nova-libvirt'), screenSecurity(scope).placed),
-    novaCompute(scope, ports),
+    libvirtContainer(relatedServiceImage(scope, 'nova-api', 'nova-libvirt'), qemuVncTlsConfig(scope).kollaFileMappings),
+    novaComputeContainer(scope, ports),
   ];
 }
 
 /** Identity of the compute, disks of its servers, and what is mounted for them. */
-const state: NodeMount = { at: '/var/lib/nova', shared: true };
+const novaStateMount: HostMount = { path: '/var/lib/nova', shared: true };
 
 /**
  * A node that is relabeled for another cloud still has the instance disks and the compute ID of the previous cloud. A marker
  * file names that cloud. A node without the marker is assigned to this cloud.
  */
-export const ownNodeScript = `mark=/var/lib/nova/.openstack-cloud
+export const checkNodeOwnershipScript = `mark=/var/lib/nova/.openstack-cloud
 last=$(cat "$mark" 2>/dev/null || echo "$CLOUD")
 if [ "$last" != "$CLOUD" ]; then
   if ls -d /var/lib/nova/instances/*-*-*-*-* >/dev/null 2>&1; then
@@ -119,19 +139,19 @@ echo "$CLOUD" >"$mark"
 `;
 
 /** nova-compute asks what is free there before it makes its first server. */
-const instancesScript = 'install -d -o nova -g nova /var/lib/nova /var/lib/nova/instances\n';
+const createInstancesDirScript = 'install -d -o nova -g nova /var/lib/nova /var/lib/nova/instances\n';
 
 /** What both read and write: servers outlive the Pod, and so does what is known of them. */
-const common: readonly NodeMount[] = [
-  { at: '/dev' },
-  { at: '/lib/modules', readOnly: true },
-  { at: '/run/libvirt' },
-  openVSwitchRun,
-  { at: '/var/lib/libvirt' },
-  state,
+const sharedMounts: readonly HostMount[] = [
+  { path: '/dev' },
+  { path: '/lib/modules', readOnly: true },
+  { path: '/run/libvirt' },
+  openVSwitchRunMount,
+  { path: '/var/lib/libvirt' },
+  novaStateMount,
 ];
 
-function libvirt(image: string, more: readonly KollaFile[]): KollaProgram {
+function libvirtContainer(image: string, extraFiles: readonly KollaFile[]): KollaContainer {
   return {
     name: 'nova-libvirt',
     image,
@@ -139,35 +159,35 @@ function libvirt(image: string, more: readonly KollaFile[]): KollaProgram {
     files: [
       { key: 'libvirtd.conf', dest: '/etc/libvirt/libvirtd.conf', owner: 'root' },
       { key: 'qemu.conf', dest: '/etc/libvirt/qemu.conf', owner: 'root' },
-      ...more,
+      ...extraFiles,
     ],
     privileged: true,
-    mounts: [...common, { at: '/sys/fs/cgroup' }, { at: '/etc/libvirt/qemu' }],
+    mounts: [...sharedMounts, { path: '/sys/fs/cgroup' }, { path: '/etc/libvirt/qemu' }],
     readiness: { exec: { command: ['virsh', 'version', '--daemon'] }, periodSeconds: 10, timeoutSeconds: 10 },
   };
 }
 
-function novaCompute(scope: Scope<NovaSpec>, [port]: readonly number[]): KollaProgram {
-  const trusted = authorityPaths(scope, 'messaging', 'apis');
-  const cleared = clearing(scope, 'nova');
+function novaComputeContainer(scope: RenderContext<ComputeNodeSpec>, [port]: readonly number[]): KollaContainer {
+  const caPaths = caFilesByMountPath(scope, 'messaging', 'apis');
+  const sslWorkaround = opensslErrorWorkaround(scope, 'nova');
   return {
     name: 'nova-compute',
-    image: siblingImage(scope, 'nova-api', 'nova-compute'),
+    image: relatedServiceImage(scope, 'nova-api', 'nova-compute'),
     command: ['nova-compute', '--config-file', '/etc/nova/nova.conf'],
     files: [
       { key: 'nova-compute.conf', dest: '/etc/nova/nova.conf', owner: 'nova' },
-      ...Object.entries(trusted).map(([dest, key]) => ({ key, dest, owner: 'nova' })),
-      ...cleared.files,
+      ...Object.entries(caPaths).map(([dest, key]) => ({ key, dest, owner: 'nova' })),
+      ...sslWorkaround.files,
     ],
     env: {
       // As its chassis is called in OVN; a port is bound where both say the same.
-      OS_DEFAULT__HOST: { of: 'spec.nodeName' },
-      OS_DEFAULT__MY_IP: { of: 'status.hostIP' },
-      ...screenVariable(scope.cr.spec),
-      ...cleared.env,
+      OS_DEFAULT__HOST: { fieldPath: 'spec.nodeName' },
+      OS_DEFAULT__MY_IP: { fieldPath: 'status.hostIP' },
+      ...computeVncEnv(scope.cr.spec),
+      ...sslWorkaround.env,
     },
     privileged: true,
-    mounts: common,
+    mounts: sharedMounts,
     ...(port === undefined
       ? {}
       : {

@@ -5,78 +5,78 @@ import { join } from 'node:path';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../test/support/messages.ts';
-import { digest, live, scopeWith } from '../../../../test/support/scope.ts';
-import { Shell } from '../../../../test/support/shell.ts';
+import { digest, buildLiveObject, createRenderContext } from '../../../../test/support/scope.ts';
+import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import type { Finding } from '../../engine/child.ts';
-import { fill } from '../../engine/text.ts';
+import type { Observation } from '../../engine/child.ts';
+import { renderTemplate } from '../../engine/text.ts';
 import { ovnNetwork } from '../../ovnnetwork.ts';
-import { datapathScript } from './ovn-node.ts';
+import { detectDatapathScript } from './ovn-node.ts';
 
-const namespace = live(Builtin.Namespace, 'ns', {
+const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
   metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
 });
-const southbound = live(Builtin.Service, 'a-sb-db-0', {
+const southbound = buildLiveObject(Builtin.Service, 'a-sb-db-0', {
   metadata: {
     ownerReferences: [{ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OVNNetwork', name: 'a', uid: 'uid-of-a' }],
   },
   spec: { clusterIP: '10.96.0.7' },
 });
-const transport = live(Builtin.Secret, 'a-transport', {
+const transport = buildLiveObject(Builtin.Secret, 'a-transport', {
   digests: Object.fromEntries(['tls.key', 'tls.crt', 'ca.crt'].map((key) => [key, digest(key)])),
 });
 
-function look(
+function observeResource(
   id: string,
   spec: object = {},
   objects: readonly KubeObject[] = [namespace, southbound, transport],
-): Finding {
-  const child = ovnNetwork.children.find((each) => each.id === id);
-  if (child === undefined) throw new Error(`no child ${id}`);
+): Observation {
+  const resource = ovnNetwork.managedResources.find((candidate) => candidate.id === id);
+  if (resource === undefined) throw new Error(`no child ${id}`);
   const parsed = ovnNetwork.declaration.spec.parse(spec);
-  return child.look(
-    scopeWith<unknown>({ kind: 'OVNNetwork', spec: parsed, objects, settings: { allowPrivileged: true } }),
+  return resource.observe(
+    createRenderContext<unknown>({ kind: 'OVNNetwork', spec: parsed, objects, settings: { allowPrivileged: true } }),
   );
 }
 
-function podOf(id: string, spec: object = {}): V1PodSpec {
-  const { due } = look(id, spec);
-  if (due?.verb !== 'create') throw new Error('not created');
-  return (due.object['spec'] as { template: { spec: V1PodSpec } }).template.spec;
+function renderPodSpec(id: string, spec: object = {}): V1PodSpec {
+  const { action } = observeResource(id, spec);
+  if (action?.verb !== 'create') throw new Error('not created');
+  return (action.object['spec'] as { template: { spec: V1PodSpec } }).template.spec;
 }
 
 /** What the script says and remembers where these programs end so. */
-function datapathOf(programs: Record<string, number>): { said: string; remembered: string } {
+function runDatapathScript(exitCodes: Record<string, number>): { output: string; savedDatapath: string } {
   const dir = mkdtempSync(join(tmpdir(), 'datapath-'));
   try {
-    for (const [name, code] of Object.entries(programs)) {
+    for (const [name, code] of Object.entries(exitCodes)) {
       writeFileSync(join(dir, name), `#!/bin/sh\nexit ${code}\n`, { mode: 0o755 });
     }
-    const script = datapathScript.replaceAll('/run/openvswitch', dir);
+    const script = detectDatapathScript.replaceAll('/run/openvswitch', dir);
     const env = { ...process.env, PATH: `${dir}:${process.env['PATH'] ?? ''}` };
-    const said = execFileSync('sh', ['-ec', script], { encoding: 'utf8', env });
-    return { said, remembered: readFileSync(join(dir, 'datapath'), 'utf8') };
+    const output = execFileSync('sh', ['-ec', script], { encoding: 'utf8', env });
+    return { output, savedDatapath: readFileSync(join(dir, 'datapath'), 'utf8') };
   } finally {
     rmSync(dir, { recursive: true });
   }
 }
 
-function commandOf(program: string): string {
-  const { due } = look('config');
-  if (due?.verb !== 'create') throw new Error('not written');
-  const text = fill(due.files?.[`${program}.json`] ?? [], () => '');
+function kollaCommand(containerName: string): string {
+  const { action } = observeResource('config');
+  if (action?.verb !== 'create') throw new Error('not written');
+  const text = renderTemplate(action.files?.[`${containerName}.json`] ?? [], () => '');
   return (JSON.parse(text) as { command: string }).command;
 }
 
 // detects-mutation: ovn-without-node-agents
 it('a network is carried to nodes by Open vSwitch and ovn-controller: databases alone carry nothing', () => {
-  const sets = ovnNetwork.children.filter(({ type }) => type === Builtin.DaemonSet);
-  expect(sets.map(({ id }) => id)).toEqual(['ovs', 'controller']);
+  const daemonSets = ovnNetwork.managedResources.filter(({ type }) => type === Builtin.DaemonSet);
+  expect(daemonSets.map(({ id }) => id)).toEqual(['ovs', 'controller']);
 });
 
 describe('Open vSwitch on a node', () => {
   it('is two programs of one Pod, of which one is privileged', () => {
-    const { containers, volumes = [] } = podOf('ovs');
+    const { containers, volumes = [] } = renderPodSpec('ovs');
     expect(containers.map(({ name, image, securityContext }) => [name, image, securityContext?.privileged])).toEqual([
       ['openvswitch-db-server', 'quay.io/openstack.kolla/openvswitch-db-server:2026.1-ubuntu-noble', undefined],
       ['openvswitch-vswitchd', 'quay.io/openstack.kolla/openvswitch-vswitchd:2026.1-ubuntu-noble', true],
@@ -89,23 +89,23 @@ describe('Open vSwitch on a node', () => {
   });
 
   it('listens for programs of its node alone', () => {
-    const remotes = commandOf('openvswitch-db-server').match(/--remote=p\S+/g);
+    const remotes = kollaCommand('openvswitch-db-server').match(/--remote=p\S+/g);
     expect(remotes).toEqual(['--remote=punix:/run/openvswitch/db.sock', '--remote=ptcp:6640:127.0.0.1']);
   });
 
   it('does not start beside another', () => {
-    const [alone] = podOf('ovs').initContainers ?? [];
-    const shell = new Shell({ 'ovsdb-client': 'exit "$CLIENT_STATUS"' });
-    const run = (CLIENT_STATUS: string) => shell.run(alone?.command?.[2] ?? '', {}, { CLIENT_STATUS });
-    const [answered, unanswered] = [run('0'), run('1')];
-    shell.end();
-    expect(answered).toEqual({ status: 1, stdout: mentioning('Open vSwitch') });
-    expect(unanswered).toEqual({ status: 0, stdout: '' });
-    expect(alone?.securityContext).toMatchObject({ allowPrivilegeEscalation: false });
+    const [exclusivityCheck] = renderPodSpec('ovs').initContainers ?? [];
+    const shell = new ShellScriptRunner({ 'ovsdb-client': 'exit "$CLIENT_STATUS"' });
+    const run = (CLIENT_STATUS: string) => shell.run(exclusivityCheck?.command?.[2] ?? '', {}, { CLIENT_STATUS });
+    const [withOtherSwitch, withoutOtherSwitch] = [run('0'), run('1')];
+    shell.dispose();
+    expect(withOtherSwitch).toEqual({ status: 1, stdout: mentioning('Open vSwitch') });
+    expect(withoutOtherSwitch).toEqual({ status: 0, stdout: '' });
+    expect(exclusivityCheck?.securityContext).toMatchObject({ allowPrivilegeEscalation: false });
   });
 
   it('looks at the kernel, whose module it loads, before it starts; and that is not done a second time', () => {
-    const { initContainers, containers } = podOf('ovs');
+    const { initContainers, containers } = renderPodSpec('ovs');
     expect(initContainers?.map(({ name, securityContext }) => [name, securityContext?.privileged])).toEqual([
       ['alone', undefined],
       ['datapath', true],
@@ -119,39 +119,42 @@ describe('Open vSwitch on a node', () => {
   });
 
   it.each([
-    { kernel: 'has Open vSwitch', loads: 0, lists: 0, datapath: 'system' },
-    { kernel: 'has Open vSwitch built in, and no modules', loads: 1, lists: 0, datapath: 'system' },
-    { kernel: 'has none', loads: 1, lists: 1, datapath: 'netdev' },
-  ])('on a node whose kernel $kernel uses the datapath $datapath, and says so', ({ loads, lists, datapath }) => {
-    const { said, remembered } = datapathOf({ modprobe: loads, 'ovs-dpctl': lists });
-    expect(remembered).toBe(`${datapath}\n`);
-    expect(said).toContain(datapath);
-  });
+    { kernel: 'has Open vSwitch', modprobeExitCode: 0, dpctlExitCode: 0, datapath: 'system' },
+    { kernel: 'has Open vSwitch built in, and no modules', modprobeExitCode: 1, dpctlExitCode: 0, datapath: 'system' },
+    { kernel: 'has none', modprobeExitCode: 1, dpctlExitCode: 1, datapath: 'netdev' },
+  ])(
+    'on a node whose kernel $kernel uses the datapath $datapath, and says so',
+    ({ modprobeExitCode, dpctlExitCode, datapath }) => {
+      const { output, savedDatapath } = runDatapathScript({ modprobe: modprobeExitCode, 'ovs-dpctl': dpctlExitCode });
+      expect(savedDatapath).toBe(`${datapath}\n`);
+      expect(output).toContain(datapath);
+    },
+  );
 
   it('goes to nodes that are labelled for this OVNNetwork, whatever the databases ask of theirs', () => {
     const tolerations = [{ operator: 'Exists' }];
     const spec = { nodeSelector: { disk: 'ssd' }, resources: { limits: { memory: '1Gi' } }, tolerations };
     for (const id of ['ovs', 'controller']) {
-      expect(podOf(id, spec)).toMatchObject({
+      expect(renderPodSpec(id, spec)).toMatchObject({
         nodeSelector: { 'openstack.k8s.io/network': 'ns.a' },
         tolerations: expect.arrayContaining(tolerations),
       });
-      expect(podOf(id, spec).nodeSelector).not.toHaveProperty('disk');
-      expect(JSON.stringify(podOf(id, spec))).not.toContain('1Gi');
+      expect(renderPodSpec(id, spec).nodeSelector).not.toHaveProperty('disk');
+      expect(JSON.stringify(renderPodSpec(id, spec))).not.toContain('1Gi');
     }
   });
 });
 
 describe('ovn-controller on a node', () => {
   it('is told who it is, and where the southbound database is, before it starts', () => {
-    const [external] = podOf('controller').initContainers ?? [];
-    expect(external?.env).toEqual([
+    const [initContainer] = renderPodSpec('controller').initContainers ?? [];
+    expect(initContainer?.env).toEqual([
       { name: 'NODE', valueFrom: { fieldRef: { fieldPath: 'spec.nodeName' } } },
       { name: 'HOST_IP', valueFrom: { fieldRef: { fieldPath: 'status.hostIP' } } },
       { name: 'SOUTHBOUND', value: 'ssl:10.96.0.7:6642' },
     ]);
-    const said = external?.command?.[2]?.match(/external_ids:[-a-z]+=\S+/g);
-    expect(said).toEqual([
+    const externalIds = initContainer?.command?.[2]?.match(/external_ids:[-a-z]+=\S+/g);
+    expect(externalIds).toEqual([
       'external_ids:system-id="$NODE"',
       'external_ids:hostname="$NODE"',
       'external_ids:ovn-remote="$SOUTHBOUND"',
@@ -163,23 +166,23 @@ describe('ovn-controller on a node', () => {
   });
 
   it('waits until the southbound database has an address', () => {
-    expect(look('controller', {}, [namespace])).toMatchObject({
-      is: 'blocked',
-      settled: false,
+    expect(observeResource('controller', {}, [namespace])).toMatchObject({
+      health: 'blocked',
+      completed: false,
       reason: 'NoAddress',
-      by: { kind: 'Service', name: 'a-sb-db-0' },
+      involvedObject: { kind: 'Service', name: 'a-sb-db-0' },
     });
   });
 
   it('needs no privilege beyond the network of the node', () => {
-    const [container] = podOf('controller').containers;
+    const [container] = renderPodSpec('controller').containers;
     expect(container).not.toHaveProperty('securityContext');
-    expect(commandOf('ovn-controller')).toMatch(/^ovn-controller .* unix:\/run\/openvswitch\/db\.sock$/);
+    expect(kollaCommand('ovn-controller')).toMatch(/^ovn-controller .* unix:\/run\/openvswitch\/db\.sock$/);
   });
 
   it('shows the southbound database who it is', () => {
-    expect(commandOf('ovn-controller')).toContain('--private-key=/etc/ovn/tls.key --certificate=/etc/ovn/tls.crt');
-    const read = podOf('controller').volumes?.flatMap(({ secret }) => secret?.items ?? []);
-    expect(read?.map(({ key }) => key)).toEqual(['ovn-controller.json', 'tls.key', 'tls.crt', 'ca.crt']);
+    expect(kollaCommand('ovn-controller')).toContain('--private-key=/etc/ovn/tls.key --certificate=/etc/ovn/tls.crt');
+    const mountedFiles = renderPodSpec('controller').volumes?.flatMap(({ secret }) => secret?.items ?? []);
+    expect(mountedFiles?.map(({ key }) => key)).toEqual(['ovn-controller.json', 'tls.key', 'tls.crt', 'ca.crt']);
   });
 });

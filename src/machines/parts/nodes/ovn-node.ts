@@ -1,133 +1,136 @@
-import type { Child, Files } from '../../engine/child.ts';
-import type { Scope } from '../../engine/scope.ts';
-import type { Unknown } from '../applied.ts';
-import { configFiles, sourceOf } from '../data/config.ts';
-import { shown } from '../data/raft.ts';
-import { controllerLivenessCommand } from '../data/stale-clients.ts';
-import { transportOf } from '../data/transport.ts';
-import { kollaFiles, kollaPod, type KollaProgram, type NodeMount } from '../pods/kolla-pod.ts';
-import type { Imaged } from '../data/releases.ts';
-import { siblingImage } from '../pods/pod-spec.ts';
-import { daemonSet } from '../pods/daemon-set.ts';
-import { nodeLabel, nodePart } from './node-part.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/child.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import type { UndeterminedState } from '../applied.ts';
+import { configSecret, configSourceDigest } from '../data/config.ts';
+import { ovnTlsArgs } from '../data/raft.ts';
+import { ovnControllerLivenessCommand } from '../data/stale-clients.ts';
+import { transportSecretName } from '../data/transport.ts';
+import { kollaConfigFiles, kollaPodSpec, type KollaContainer, type HostMount } from '../pods/kolla-pod.ts';
+import type { ImageSpec } from '../data/releases.ts';
+import { relatedServiceImage } from '../pods/pod-spec.ts';
+import { daemonSetResource } from '../pods/daemon-set.ts';
+import { nodeRoleLabel, privilegedNodeAgent } from './node-part.ts';
 
 /** What OVNNetwork says that matters on nodes. */
-export interface OvnSpec extends Imaged {
+export interface OvnNodeAgentSpec extends ImageSpec {
   readonly tolerations?: readonly object[] | undefined;
   readonly openVSwitchUpdateStrategy: 'RollingUpdate' | 'OnDelete';
 }
 
 /** Where the programs of one node meet. */
-export const openVSwitchRun: NodeMount = { at: '/run/openvswitch' };
+export const openVSwitchRunMount: HostMount = { path: '/run/openvswitch' };
 
 /** The database of the Open vSwitch of the node: as a socket for root, and by TCP on its loopback for everybody else there. */
-export const openVSwitchDB = { socket: 'unix:/run/openvswitch/db.sock', loopback: 'tcp:127.0.0.1:6640' };
+export const openVSwitchDbAddresses = { socket: 'unix:/run/openvswitch/db.sock', loopback: 'tcp:127.0.0.1:6640' };
 
-const kernelModules: NodeMount = { at: '/lib/modules', readOnly: true };
+const kernelModules: HostMount = { path: '/lib/modules', readOnly: true };
 
-const control = (program: string): string => `/run/openvswitch/${program}.ctl`;
+const controlSocketPath = (daemon: string): string => `/run/openvswitch/${daemon}.ctl`;
 
 /** Where the node remembers what datapath it has, written before Open vSwitch starts. */
 const datapathFile = '/run/openvswitch/datapath';
 
 /** Waits for Open vSwitch; `$datapath` is then the type of every bridge of this node. */
-export const knowDatapath = `${ovsVsctl('--no-wait init')}datapath=$(cat ${datapathFile})\n`;
+export const readDatapathTypeScript = `${ovsVsctlCommand('--no-wait init')}datapath=$(cat ${datapathFile})\n`;
 
 /** Tells Open vSwitch something; waits for it to come up, and not for ever. */
-export function ovsVsctl(...words: readonly string[]): string {
-  return `ovs-vsctl --db=${openVSwitchDB.socket} --retry --timeout=120 ${words.join(' ')}\n`;
+export function ovsVsctlCommand(...args: readonly string[]): string {
+  return `ovs-vsctl --db=${openVSwitchDbAddresses.socket} --retry --timeout=120 ${args.join(' ')}\n`;
 }
 
 /** The node parts of an OVNNetwork: its configuration, Open vSwitch, and ovn-controller, which is told where the southbound database is. */
-export function ovnNodeParts<Spec extends OvnSpec>(part: {
+export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
   /** The image that `spec.image` names. */
-  readonly base: string;
-  readonly southbound: (scope: Scope<Spec>) => string | undefined;
-  readonly unless: (scope: Scope<Spec>) => Unknown | undefined;
-}): Child<Spec>[] {
-  const { base, southbound, unless } = part;
-  const image = (scope: Scope<Spec>, name: string): string => siblingImage(scope, base, name);
-  const switching = (scope: Scope<Spec>): KollaProgram[] => [
-    databaseServer(image(scope, 'openvswitch-db-server')),
-    switchDaemon(image(scope, 'openvswitch-vswitchd')),
+  readonly baseImageName: string;
+  readonly southbound: (scope: RenderContext<Spec>) => string | undefined;
+  readonly unless: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+}): ManagedResource<Spec>[] {
+  const { baseImageName, southbound, unless } = options;
+  const image = (scope: RenderContext<Spec>, name: string): string => relatedServiceImage(scope, baseImageName, name);
+  const openVSwitchContainers = (scope: RenderContext<Spec>): KollaContainer[] => [
+    ovsdbServerContainer(image(scope, 'openvswitch-db-server')),
+    vswitchdContainer(image(scope, 'openvswitch-vswitchd')),
   ];
-  const controlling = (scope: Scope<Spec>): KollaProgram[] => [controller(image(scope, 'ovn-controller'))];
-  const files = (scope: Scope<Spec>): Files => ({
-    ...kollaFiles([...switching(scope), ...controlling(scope)]),
-    ...credentialFiles(scope),
+  const controllerContainers = (scope: RenderContext<Spec>): KollaContainer[] => [
+    ovnControllerContainer(image(scope, 'ovn-controller')),
+  ];
+  const files = (scope: RenderContext<Spec>): FileTemplates => ({
+    ...kollaConfigFiles([...openVSwitchContainers(scope), ...controllerContainers(scope)]),
+    ...clientCertificateFiles(scope),
   });
-  const restartedBy = (programs: (scope: Scope<Spec>) => KollaProgram[]) => (scope: Scope<Spec>) =>
-    sourceOf(scope, () => kollaFiles(programs(scope)));
+  const configSourceFor =
+    (programs: (scope: RenderContext<Spec>) => KollaContainer[]) => (scope: RenderContext<Spec>) =>
+      configSourceDigest(scope, () => kollaConfigFiles(programs(scope)));
   return [
-    configFiles<Spec>({ id: 'config', files }),
-    nodePart(
-      daemonSet<Spec>({
+    configSecret<Spec>({ id: 'config', files }),
+    privilegedNodeAgent(
+      daemonSetResource<Spec>({
         id: 'ovs',
         isNodeLocal: true,
         updateStrategy: (spec) => spec.openVSwitchUpdateStrategy,
         image: (scope) => image(scope, 'openvswitch-db-server'),
-        config: restartedBy(switching),
+        config: configSourceFor(openVSwitchContainers),
         pod: (scope) =>
-          kollaPod(scope, {
-            nodeSelector: nodes(scope),
+          kollaPodSpec(scope, {
+            nodeSelector: networkNodeSelector(scope),
             tolerations: scope.cr.spec.tolerations,
-            before: [
+            initContainers: [
               {
                 name: 'alone',
                 image: image(scope, 'openvswitch-db-server'),
-                script: aloneScript,
-                mounts: [openVSwitchRun],
+                script: checkNoOtherSwitchScript,
+                mounts: [openVSwitchRunMount],
               },
               {
                 name: 'datapath',
                 image: image(scope, 'openvswitch-vswitchd'),
-                script: datapathScript,
+                script: detectDatapathScript,
                 privileged: true,
-                mounts: [openVSwitchRun, kernelModules],
+                mounts: [openVSwitchRunMount, kernelModules],
               },
             ],
-            programs: switching(scope),
+            containers: openVSwitchContainers(scope),
           }),
       }),
-      { what: 'Open vSwitch', nodes },
+      { displayName: 'Open vSwitch', nodeSelector: networkNodeSelector },
     ),
-    nodePart(
-      daemonSet<Spec>({
+    privilegedNodeAgent(
+      daemonSetResource<Spec>({
         id: 'controller',
         image: (scope) => image(scope, 'ovn-controller'),
-        config: restartedBy(controlling),
-        unless,
+        config: configSourceFor(controllerContainers),
+        blockedBy: unless,
         pod: (scope) =>
-          kollaPod(scope, {
-            nodeSelector: nodes(scope),
+          kollaPodSpec(scope, {
+            nodeSelector: networkNodeSelector(scope),
             tolerations: scope.cr.spec.tolerations,
-            before: [
+            initContainers: [
               {
                 name: 'external-ids',
                 image: image(scope, 'ovn-controller'),
-                script: externalIds,
+                script: setExternalIdsScript,
                 env: {
-                  NODE: { of: 'spec.nodeName' },
-                  HOST_IP: { of: 'status.hostIP' },
+                  NODE: { fieldPath: 'spec.nodeName' },
+                  HOST_IP: { fieldPath: 'status.hostIP' },
                   SOUTHBOUND: southbound(scope) ?? '',
                 },
-                mounts: [openVSwitchRun],
+                mounts: [openVSwitchRunMount],
               },
             ],
-            programs: controlling(scope),
+            containers: controllerContainers(scope),
           }),
       }),
-      { what: 'ovn-controller', nodes },
+      { displayName: 'ovn-controller', nodeSelector: networkNodeSelector },
     ),
   ];
 }
 
-function nodes<Spec>(scope: Scope<Spec>): Record<string, string> {
-  return nodeLabel('network', scope.namespace, scope.name);
+function networkNodeSelector<Spec>(scope: RenderContext<Spec>): Record<string, string> {
+  return nodeRoleLabel('network', scope.namespace, scope.name);
 }
 
 /** A second Open vSwitch would take the bridges of the first: that of another cloud, or of the cluster's own network. */
-const aloneScript = `if ovsdb-client --timeout=3 list-dbs ${openVSwitchDB.socket} >/dev/null 2>&1; then
+const checkNoOtherSwitchScript = `if ovsdb-client --timeout=3 list-dbs ${openVSwitchDbAddresses.socket} >/dev/null 2>&1; then
   echo "Another Open vSwitch is already running on this node. Stop it, or remove the network label from the node."
   exit 1
 fi
@@ -137,7 +140,7 @@ fi
  * The kernel forwards packets where it can; where it has no Open vSwitch, the daemon does it by itself. The daemon looks
  * for the kernel's once, so the module is loaded before it starts.
  */
-export const datapathScript = `modprobe -q openvswitch || true
+export const detectDatapathScript = `modprobe -q openvswitch || true
 if ovs-dpctl dump-dps >/dev/null 2>&1; then
   echo "The openvswitch kernel module is available. Using the kernel datapath (datapath system)."
   datapath=system
@@ -152,9 +155,9 @@ echo "$datapath" >${datapathFile}
  * What ovn-controller reads. A node is known by its name: that stays when its database is lost, and Nova's computes are
  * called so, too.
  */
-const externalIds =
-  knowDatapath +
-  ovsVsctl(
+const setExternalIdsScript =
+  readDatapathTypeScript +
+  ovsVsctlCommand(
     '--no-wait set Open_vSwitch .',
     'external_ids:system-id="$NODE"',
     'external_ids:hostname="$NODE"',
@@ -165,7 +168,7 @@ const externalIds =
     'external_ids:ovn-bridge-datapath-type="$datapath"',
   );
 
-function databaseServer(image: string): KollaProgram {
+function ovsdbServerContainer(image: string): KollaContainer {
   return {
     name: 'openvswitch-db-server',
     image,
@@ -174,49 +177,51 @@ function databaseServer(image: string): KollaProgram {
       '/var/lib/openvswitch/conf.db',
       '-vconsole:info',
       '--pidfile=/run/openvswitch/ovsdb-server.pid',
-      `--unixctl=${control('ovsdb-server')}`,
+      `--unixctl=${controlSocketPath('ovsdb-server')}`,
       '--remote=punix:/run/openvswitch/db.sock',
       '--remote=ptcp:6640:127.0.0.1',
       '--remote=db:Open_vSwitch,Open_vSwitch,manager_options',
     ],
     // Bridges and their ports are remembered there.
-    mounts: [openVSwitchRun, { at: '/var/lib/openvswitch' }],
-    readiness: probe(['ovsdb-client', '--timeout=3', 'list-dbs', openVSwitchDB.socket], 5),
-    liveness: alive(['ovs-appctl', '-t', control('ovsdb-server'), 'version']),
+    mounts: [openVSwitchRunMount, { path: '/var/lib/openvswitch' }],
+    readiness: execProbe(['ovsdb-client', '--timeout=3', 'list-dbs', openVSwitchDbAddresses.socket], 5),
+    liveness: livenessProbe(['ovs-appctl', '-t', controlSocketPath('ovsdb-server'), 'version']),
   };
 }
 
-function switchDaemon(image: string): KollaProgram {
+function vswitchdContainer(image: string): KollaContainer {
   return {
     name: 'openvswitch-vswitchd',
     image,
     command: [
       'ovs-vswitchd',
-      openVSwitchDB.socket,
+      openVSwitchDbAddresses.socket,
       '-vconsole:info',
       '--mlockall',
       '--pidfile=/run/openvswitch/ovs-vswitchd.pid',
-      `--unixctl=${control('ovs-vswitchd')}`,
+      `--unixctl=${controlSocketPath('ovs-vswitchd')}`,
     ],
     // Kolla's image would load the module of the kernel once more, and end where there is none.
     env: { KOLLA_SKIP_EXTEND_START: 'true' },
     // It makes devices.
     privileged: true,
-    mounts: [openVSwitchRun],
-    readiness: probe(['ovs-appctl', '-t', control('ovs-vswitchd'), 'version'], 5),
-    liveness: alive(['ovs-appctl', '-t', control('ovs-vswitchd'), 'version']),
+    mounts: [openVSwitchRunMount],
+    readiness: execProbe(['ovs-appctl', '-t', controlSocketPath('ovs-vswitchd'), 'version'], 5),
+    liveness: livenessProbe(['ovs-appctl', '-t', controlSocketPath('ovs-vswitchd'), 'version']),
   };
 }
 
-const credentials = ['tls.key', 'tls.crt', 'ca.crt'];
+const tlsFileNames = ['tls.key', 'tls.crt', 'ca.crt'];
 
-function credentialFiles<Spec>(scope: Scope<Spec>): Files {
-  return Object.fromEntries(credentials.map((key) => [key, [{ secret: transportOf(scope), key, as: 'pem' }]]));
+function clientCertificateFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
+  return Object.fromEntries(
+    tlsFileNames.map((key) => [key, [{ secret: transportSecretName(scope), key, encoding: 'pem' }]]),
+  );
 }
 
-function controller(image: string): KollaProgram {
-  const at = '/etc/ovn';
-  const addresses = `$(ovs-vsctl --db=${openVSwitchDB.socket} --timeout=3 get Open_vSwitch . external_ids:ovn-remote | tr -d '"')`;
+function ovnControllerContainer(image: string): KollaContainer {
+  const tlsDirectory = '/etc/ovn';
+  const addresses = `$(ovs-vsctl --db=${openVSwitchDbAddresses.socket} --timeout=3 get Open_vSwitch . external_ids:ovn-remote | tr -d '"')`;
   return {
     name: 'ovn-controller',
     image,
@@ -224,24 +229,26 @@ function controller(image: string): KollaProgram {
       'ovn-controller',
       '-vconsole:info',
       '--pidfile=/run/ovn/ovn-controller.pid',
-      ...shown(at),
-      openVSwitchDB.socket,
+      ...ovnTlsArgs(tlsDirectory),
+      openVSwitchDbAddresses.socket,
     ],
-    files: credentials.map((key) => ({ key, dest: `${at}/${key}`, owner: 'root' })),
+    files: tlsFileNames.map((key) => ({ key, dest: `${tlsDirectory}/${key}`, owner: 'root' })),
     env: { OVN_RUNDIR: '/run/ovn' },
-    mounts: [openVSwitchRun, { at: '/run/ovn', empty: true }],
-    readiness: probe(['sh', '-c', 'ovn-appctl -t ovn-controller connection-status | grep -qx connected'], 5),
+    mounts: [openVSwitchRunMount, { path: '/run/ovn', empty: true }],
+    readiness: execProbe(['sh', '-c', 'ovn-appctl -t ovn-controller connection-status | grep -qx connected'], 5),
     liveness: {
-      ...alive(controllerLivenessCommand({ database: 'sb', addresses, tlsOptions: shown(at) })),
+      ...livenessProbe(
+        ovnControllerLivenessCommand({ database: 'sb', addresses, tlsOptions: ovnTlsArgs(tlsDirectory) }),
+      ),
       timeoutSeconds: 10,
     },
   };
 }
 
-function probe(command: string[], periodSeconds: number) {
+function execProbe(command: string[], periodSeconds: number) {
   return { exec: { command }, periodSeconds, timeoutSeconds: 5 };
 }
 
-function alive(command: string[]) {
-  return { ...probe(command, 10), failureThreshold: 6 };
+function livenessProbe(command: string[]) {
+  return { ...execProbe(command, 10), failureThreshold: 6 };
 }

@@ -1,11 +1,11 @@
-import { bin, collectingSeldom } from '../pods/program.ts';
-import { identityPrelude } from './identity-script.ts';
+import { kollaVenvBinary, withRelaxedPythonGc } from '../pods/program.ts';
+import { keystoneClientPrelude } from './identity-script.ts';
 
 /**
  * Runs `keystone-manage bootstrap`, then sees to what that leaves open: the project `service`, and endpoints whose URL
  * is another by now. bootstrap itself takes the password from the environment, and never from an argument.
  */
-export const bootstrapScript = `${identityPrelude}
+export const keystoneBootstrapScript = `${keystoneClientPrelude}
 
 import os
 import subprocess
@@ -14,7 +14,7 @@ url = os.environ["OS_BOOTSTRAP_INTERNAL_URL"]
 region = os.environ["OS_BOOTSTRAP_REGION_ID"]
 
 subprocess.run(
-    [*${JSON.stringify(collectingSeldom([bin('keystone-manage')]))},
+    [*${JSON.stringify(withRelaxedPythonGc([kollaVenvBinary('keystone-manage')]))},
      "--config-file", "/etc/keystone/keystone.conf", "bootstrap",
      "--bootstrap-username", "admin", "--bootstrap-project-name", "admin", "--bootstrap-role-name", "admin",
      "--bootstrap-service-name", "keystone"],

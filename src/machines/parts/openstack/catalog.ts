@@ -1,16 +1,16 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { Child, Files } from '../../engine/child.ts';
-import { outlive, type Lesson } from '../../engine/ledger.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { hasOwnSecret, skipped } from '../data/clean-up.ts';
+import type { ManagedResource, FileTemplates } from '../../engine/child.ts';
+import { invalidateForNewData, type CheckpointPatch } from '../../engine/ledger.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import { hasOwnedSecret, observeSkippedCleanup } from '../data/clean-up.ts';
 import { secretDigest } from '../data/secret.ts';
-import { job, jobOf, type Blocked } from '../pods/job.ts';
-import { imageOfPeer, type Program } from '../pods/pod-spec.ts';
-import { bin, configMounts } from '../pods/program.ts';
-import { identityPrelude } from './identity-script.ts';
-import { publicUrl, type PublicSpec } from './api.ts';
-import { trustVariable } from '../tls/api-tls.ts';
-import { adminPasswordOf, identityUrl, identityUser, regionOf } from './identity.ts';
+import { jobResource, getLiveJob, type BlockedResult } from '../pods/job.ts';
+import { dependencyImage, type ContainerOptions } from '../pods/pod-spec.ts';
+import { kollaVenvBinary, configFileMounts } from '../pods/program.ts';
+import { keystoneClientPrelude } from './identity-script.ts';
+import { resolvePublicUrl, type ApiEndpointSpec } from './api.ts';
+import { apiCABundleEnv } from '../tls/api-tls.ts';
+import { dependencyAdminPasswordRef, keystoneDependencyUrl, keystoneUid, getKeystoneRegion } from './identity.ts';
 
 /** How a service stands in Keystone: its user, and its entry in the catalog. */
 export interface CatalogEntry<Spec> {
@@ -20,35 +20,38 @@ export interface CatalogEntry<Spec> {
   readonly name: string;
   /** On the project `service`. To validate tokens takes `service`; `admin` may change users and passwords of the whole Keystone. */
   readonly roles: readonly string[];
-  readonly url: (scope: Scope<Spec>) => string;
+  readonly url: (scope: RenderContext<Spec>) => string;
 }
 
 /** Files of the Secret `-config` that the Jobs of the entry read. No password is in them. */
-export function catalogFiles<Spec extends PublicSpec>(scope: Scope<Spec>, entry: CatalogEntry<Spec>): Files {
-  const wanted = {
-    auth_url: `${identityUrl(scope)}/v3`,
-    region: regionOf(scope),
+export function catalogJobFiles<Spec extends ApiEndpointSpec>(
+  scope: RenderContext<Spec>,
+  entry: CatalogEntry<Spec>,
+): FileTemplates {
+  const desiredEntry = {
+    auth_url: `${keystoneDependencyUrl(scope)}/v3`,
+    region: getKeystoneRegion(scope),
     type: entry.type,
     name: entry.name,
     roles: entry.roles,
     url: entry.url(scope),
-    public: publicUrl(scope.cr.spec, entry.url(scope)),
+    public: resolvePublicUrl(scope.cr.spec, entry.url(scope)),
     // Two resources that write the same entry would undo each other's work for ever.
     owner: `${scope.kind} ${scope.namespace}/${scope.name}`,
   };
-  return { 'catalog.py': [catalogScript], 'catalog.json': [JSON.stringify(wanted)] };
+  return { 'catalog.py': [catalogScript], 'catalog.json': [JSON.stringify(desiredEntry)] };
 }
 
 /** Job `-endpoint-create`: the user with its roles and present password, the service, its internal and public endpoint. */
-export function catalogJob<Spec extends PublicSpec>(entry: CatalogEntry<Spec>): Child<Spec> {
-  return job<Spec>({
+export function catalogRegistrationJob<Spec extends ApiEndpointSpec>(entry: CatalogEntry<Spec>): ManagedResource<Spec> {
+  return jobResource<Spec>({
     id: 'endpoint-create',
-    key: (scope) => {
-      const password = secretDigest(scope, { secret: childName(scope, 'service-password'), key: 'password' });
+    inputs: (scope) => {
+      const password = secretDigest(scope, { secret: managedResourceName(scope, 'service-password'), key: 'password' });
       // It waits for no turn, and would begin before there is anything for its Pod to read.
-      if (password === undefined) return without(scope, 'service-password');
-      if (!hasOwnSecret(scope, 'config')) return without(scope, 'config');
-      const [keystone, region] = [scope.peer('identity').name, regionOf(scope)];
+      if (password === undefined) return blockedOnSecret(scope, 'service-password');
+      if (!hasOwnedSecret(scope, 'config')) return blockedOnSecret(scope, 'config');
+      const [keystone, region] = [scope.dependency('identity').name, getKeystoneRegion(scope)];
       const { publicEndpoint } = scope.cr.spec;
       return {
         keystone,
@@ -59,72 +62,87 @@ export function catalogJob<Spec extends PublicSpec>(entry: CatalogEntry<Spec>): 
         password,
       };
     },
-    learn: (scope) => ({ jobOutputs: { 'endpoint-create': keystoneData(scope) } }),
-    program: (scope) => {
-      const made = program(scope, 'create');
-      const password = { at: '/etc/catalog/service-password', secret: childName(scope, 'service-password') };
-      return { ...made, mounts: [...made.mounts, { ...password, file: 'password' }] };
+    checkpointOnSuccess: (scope) => ({ jobOutputs: { 'endpoint-create': getKeystoneDataID(scope) } }),
+    container: (scope) => {
+      const container = catalogContainer(scope, 'create');
+      const password = {
+        path: '/etc/catalog/service-password',
+        secret: managedResourceName(scope, 'service-password'),
+      };
+      return { ...container, mounts: [...container.mounts, { ...password, file: 'password' }] };
     },
   });
 }
 
-function keystoneData<Spec>(scope: Scope<Spec>): string | undefined {
-  return (scope.peer('identity').object?.['status'] as { dataID?: string } | undefined)?.dataID;
+function getKeystoneDataID<Spec>(scope: RenderContext<Spec>): string | undefined {
+  return (scope.dependency('identity').object?.['status'] as { dataID?: string } | undefined)?.dataID;
 }
 
 /** What becomes of the record when Keystone has another database than the one that the entry was made in. */
-export function otherCatalog<Spec>(scope: Scope<Spec>): Lesson | undefined {
-  const now = keystoneData(scope);
-  const key = scope.record.jobs['endpoint-create'];
-  const before = scope.record.jobOutputs['endpoint-create'];
-  if (now === undefined || key === undefined || before === now) return undefined;
-  const jobOutputs = { 'endpoint-create': now };
+export function onKeystoneDataReplaced<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
+  const currentDataID = getKeystoneDataID(scope);
+  const inputs = scope.checkpoint.jobs['endpoint-create'];
+  const recordedDataID = scope.checkpoint.jobOutputs['endpoint-create'];
+  if (currentDataID === undefined || inputs === undefined || recordedDataID === currentDataID) return undefined;
+  const jobOutputs = { 'endpoint-create': currentDataID };
   // Keystone reported no data ID when the Job completed, so there is nothing to compare with.
-  if (before === undefined) return { jobOutputs };
-  return { jobOutputs, jobs: { 'endpoint-create': outlive(key, jobOf(scope, 'endpoint-create')?.metadata.uid) } };
+  if (recordedDataID === undefined) return { jobOutputs };
+  return {
+    jobOutputs,
+    jobs: { 'endpoint-create': invalidateForNewData(inputs, getLiveJob(scope, 'endpoint-create')?.metadata.uid) },
+  };
 }
 
-function without<Spec>(scope: Scope<Spec>, id: string): Blocked {
-  const by = { kind: Builtin.Secret.kind, name: childName(scope, id) };
-  return { blocked: { reason: 'Waiting', message: `${by.kind}/${by.name} does not exist yet`, by } };
+function blockedOnSecret<Spec>(scope: RenderContext<Spec>, id: string): BlockedResult {
+  const secretRef = { kind: Builtin.Secret.kind, name: managedResourceName(scope, id) };
+  return {
+    blocked: {
+      reason: 'Waiting',
+      message: `${secretRef.kind}/${secretRef.name} does not exist yet`,
+      involvedObject: secretRef,
+    },
+  };
 }
 
 /** Job `-endpoint-remove`, for `deletionPolicy: Delete`. Skipped where there is nothing to remove, or nobody to ask. */
-export function catalogRemovalJob<Spec>(): Child<Spec> {
-  const child = job<Spec>({
+export function catalogRemovalJob<Spec>(): ManagedResource<Spec> {
+  const removalJob = jobResource<Spec>({
     id: 'endpoint-remove',
-    key: (scope) => ({ uid: scope.cr.metadata.uid ?? '' }),
-    program: (scope) => program(scope, 'remove'),
+    inputs: (scope) => ({ uid: scope.cr.metadata.uid ?? '' }),
+    container: (scope) => catalogContainer(scope, 'remove'),
   });
   return {
-    ...child,
+    ...removalJob,
     undoes: 'endpoint-create',
-    look: (scope) =>
-      skipped(scope, {
-        peer: 'identity',
-        made: 'endpoint-create',
-        what: 'The operator did not remove this service from the Keystone catalog',
-      }) ?? child.look(scope),
+    observe: (scope) =>
+      observeSkippedCleanup(scope, {
+        dependency: 'identity',
+        setupJobId: 'endpoint-create',
+        messagePrefix: 'The operator did not remove this service from the Keystone catalog',
+      }) ?? removalJob.observe(scope),
   };
 }
 
 /** It has the password of the user admin, so it runs by Keystone's image and not by that of the service. */
-function program<Spec>(scope: Scope<Spec>, verb: 'create' | 'remove'): Program {
-  const admin = adminPasswordOf(scope);
+function catalogContainer<Spec>(scope: RenderContext<Spec>, verb: 'create' | 'remove'): ContainerOptions {
+  const admin = dependencyAdminPasswordRef(scope);
   return {
     name: `endpoint-${verb}`,
-    image: imageOfPeer(scope, 'identity', 'keystone'),
-    user: identityUser,
-    command: [bin('python3'), '/etc/catalog/catalog.py', verb],
-    env: { ...trustVariable(scope) },
+    image: dependencyImage(scope, 'identity', 'keystone'),
+    user: keystoneUid,
+    command: [kollaVenvBinary('python3'), '/etc/catalog/catalog.py', verb],
+    env: { ...apiCABundleEnv(scope) },
     mounts: [
-      ...configMounts(scope, { '/etc/catalog/catalog.py': 'catalog.py', '/etc/catalog/catalog.json': 'catalog.json' }),
-      { at: '/etc/catalog/admin-password', secret: admin.secret, file: admin.key },
+      ...configFileMounts(scope, {
+        '/etc/catalog/catalog.py': 'catalog.py',
+        '/etc/catalog/catalog.json': 'catalog.json',
+      }),
+      { path: '/etc/catalog/admin-password', secret: admin.secret, file: admin.key },
     ],
   };
 }
 
-const catalogScript = `${identityPrelude}
+const catalogScript = `${keystoneClientPrelude}
 
 wanted = json.loads(read("/etc/catalog/catalog.json"))
 name, region, owner = wanted["name"], wanted["region"], "openstack-operator: " + wanted["owner"]

@@ -1,16 +1,16 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Shell } from '../../../../test/support/shell.ts';
-import { cellScript, discoverScript, novaSchemaScript } from './cell-scripts.ts';
+import { ShellScriptRunner } from '../../../../test/support/shell.ts';
+import { createCellScript, discoverComputeHostsScript, novaSchemaScript } from './cell-scripts.ts';
 
-const novaManage = readFileSync('test/support/nova-manage.sh', 'utf8');
+const novaManageStub = readFileSync('test/support/nova-manage.sh', 'utf8');
 /** Time goes by at once: the next compute that is to come reports. */
-const sleep = `[ -f "$STATE/coming" ] || exit 0
+const sleepStub = `[ -f "$STATE/coming" ] || exit 0
 head -n 1 "$STATE/coming" >>"$STATE/reported"
 tail -n +2 "$STATE/coming" >"$STATE/later"; mv "$STATE/later" "$STATE/coming"`;
 
 /** Runs the commands that have a + between them, after its own program. */
-const python = `shift 2
+const pythonStub = `shift 2
 set -f
 rest=$*
 while :; do
@@ -20,9 +20,11 @@ while :; do
   rest=\${rest#* + }
 done`;
 
-let shell: Shell;
-beforeEach(() => void (shell = new Shell({ 'nova-manage': novaManage, python3: python, sleep })));
-afterEach(() => shell.end());
+let shell: ShellScriptRunner;
+beforeEach(
+  () => void (shell = new ShellScriptRunner({ 'nova-manage': novaManageStub, python3: pythonStub, sleep: sleepStub })),
+);
+afterEach(() => shell.dispose());
 
 const run = (script: string, env: Record<string, string> = {}) =>
   shell.run(script, { '/var/lib/kolla/venv/bin/python3': 'python3', '/dev/termination-log': 'said' }, env);
@@ -40,22 +42,22 @@ describe('the schemas of Nova', () => {
   });
 });
 
-const template = '{scheme}://{username}:{password}@{hostname}:{port}/{path}?{query}';
+const urlTemplate = '{scheme}://{username}:{password}@{hostname}:{port}/{path}?{query}';
 
 describe('the cell', () => {
-  const setUp = () => run(cellScript, { CELL: 'cell1' });
+  const setUp = () => run(createCellScript, { CELL: 'cell1' });
 
   // detects-mutation: cell-duplicated
   it('is made once, however often that is asked for, and its UUID is said each time', () => {
     run(novaSchemaScript('nova_cell0'));
-    const said = [1, 2, 3].map(() => {
+    const reportedUuids = [1, 2, 3].map(() => {
       expect(setUp()).toMatchObject({ status: 0 });
       return shell.read('said');
     });
     const [, cell, ...others] = shell.lines('cells').map((line) => line.split('|'));
     expect(others).toEqual([]);
     expect(cell?.[0]).toBe('cell1');
-    expect(said).toEqual([cell?.[1], cell?.[1], cell?.[1]]);
+    expect(reportedUuids).toEqual([cell?.[1], cell?.[1], cell?.[1]]);
   });
 
   it('is told of by no name that only begins like it', () => {
@@ -66,20 +68,20 @@ describe('the cell', () => {
   });
 
   it('fails with what Nova says where it is refused', () => {
-    shell.write('cells', `other|u1|${template}|${template}`);
+    shell.write('cells', `other|u1|${urlTemplate}|${urlTemplate}`);
     expect(setUp()).toMatchObject({ status: 1, stdout: expect.stringContaining('already exists for cell') });
   });
 
   it('is not made while Nova cannot be asked what there is', () => {
-    const deaf = cellScript.replace('cell_v2 list_cells', 'cell_v2 unknown');
-    expect(run(deaf, { CELL: 'cell1' }).status).not.toBe(0);
+    const scriptWithFailingList = createCellScript.replace('cell_v2 list_cells', 'cell_v2 unknown');
+    expect(run(scriptWithFailingList, { CELL: 'cell1' }).status).not.toBe(0);
     expect(shell.lines('cells')).toEqual([]);
   });
 });
 
 describe('the computes', () => {
-  const patience = discoverScript.replace('left=90', 'left=4');
-  const discover = (...hosts: string[]) => run(patience, { CELL_UUID: 'u1', HOSTS: hosts.join(' ') });
+  const scriptWithShortTimeout = discoverComputeHostsScript.replace('left=90', 'left=4');
+  const discover = (...hosts: string[]) => run(scriptWithShortTimeout, { CELL_UUID: 'u1', HOSTS: hosts.join(' ') });
   beforeEach(() => shell.write('cells', 'cell1|u1|rabbit://a|mysql://a'));
 
   // detects-mutation: hosts-not-discovered
@@ -93,7 +95,7 @@ describe('the computes', () => {
   it('are mapped again where an older Nova had forgotten them, and takes them for mapped', () => {
     shell.write('reported', 'one', 'two');
     shell.write('back', 'two');
-    expect(run(discoverScript, { CELL_UUID: 'u1', HOSTS: 'one two' })).toMatchObject({ status: 0 });
+    expect(run(discoverComputeHostsScript, { CELL_UUID: 'u1', HOSTS: 'one two' })).toMatchObject({ status: 0 });
     expect(shell.lines('mapped')).toEqual(['one', 'two']);
   });
 

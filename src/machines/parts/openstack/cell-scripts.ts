@@ -1,12 +1,12 @@
-import { seldomCollecting } from '../pods/program.ts';
+import { relaxedGcPythonSnippet } from '../pods/program.ts';
 
 /**
  * Shell around `nova-manage`, for the Jobs of Nova. What differs from cloud to cloud comes by the environment. `manage` takes
  * commands with a + between them: Nova loads for seconds, and does so once for all of them. Each has a process of its own.
  */
-const prelude = `set -eu
+const novaManagePrelude = `set -eu
 manage() { /var/lib/kolla/venv/bin/python3 -c '
-${seldomCollecting}
+${relaxedGcPythonSnippet}
 import os
 import sys
 
@@ -36,7 +36,7 @@ for command in commands:
  * configuration of whoever reads them: another password needs no change of them.
  */
 export function novaSchemaScript(cell0: string): string {
-  return `${prelude}
+  return `${novaManagePrelude}
 manage api_db sync \\
   + cell_v2 map_cell0 --database_connection '{scheme}://{username}:{password}@{hostname}:{port}/${cell0}?{query}' \\
   + db sync
@@ -47,7 +47,7 @@ manage api_db sync \\
  * Python before `nova-status`, which is given as arguments: names the computes with which this release does not work any more.
  * That one says that there are some, and not which.
  */
-export const upgradeCheckScript = `import os
+export const novaUpgradeCheckScript = `import os
 import sys
 
 import nova.conf
@@ -73,7 +73,7 @@ os.execv(sys.argv[1], sys.argv[1:])
  * The cell $CELL, created where it is absent: to create it twice is no error to Nova, and makes two of them. Its UUID is
  * the termination message.
  */
-export const cellScript = `${prelude}
+export const createCellScript = `${novaManagePrelude}
 cells=$(manage cell_v2 list_cells)
 found=$(printf '%s\\n' "$cells" |
   awk -F '|' -v name="$CELL" '{ gsub(/ /, "", $2); gsub(/ /, "", $3) } $2 == name { print $3; exit }')
@@ -91,7 +91,7 @@ printf %s "$found" >/dev/termination-log
  * Maps the computes $HOSTS to the cell $CELL_UUID: waits until each has reported, and fails where one does not. Before 31.3
  * Nova took one that it had forgotten, and that is back, for mapped; its service tells that it is not.
  */
-export const discoverScript = `${prelude}
+export const discoverComputeHostsScript = `${novaManagePrelude}
 left=90
 by=
 while :; do

@@ -1,26 +1,26 @@
-import type { Rule } from '../../engine/kind.ts';
+import type { CelValidationRule } from '../../engine/kind.ts';
 
 /** Holds where this field of a block is absent or meets the condition. */
-const where = (field: string, condition: string): string => `(!has(${field}) || ${field} ${condition})`;
-const highly = (who: string): string => `(has(${who}.availability) && ${who}.availability == 'HA')`;
-const databases = ['mariadb', 'rabbitmq'].map((each) => `self.${each}.replicas`);
-const ofNetwork = ['north', 'south'].map((each) => `self.ovnNetwork.${each}boundDBReplicas`);
+const absentOr = (field: string, condition: string): string => `(!has(${field}) || ${field} ${condition})`;
+const isHighlyAvailable = (root: string): string => `(has(${root}.availability) && ${root}.availability == 'HA')`;
+const clusterReplicaFields = ['mariadb', 'rabbitmq'].map((name) => `self.${name}.replicas`);
+const ovnReplicaFields = ['north', 'south'].map((name) => `self.ovnNetwork.${name}boundDBReplicas`);
 
 /** The validation rules that span several sections of a control plane. */
-export const controlPlaneRules: readonly Rule[] = [
+export const controlPlaneValidationRules: readonly CelValidationRule[] = [
   {
     rule:
-      `${highly('self')} || (${databases.map((each) => where(each, '<= 1')).join(' && ')} && ` +
-      `(!has(self.ovnNetwork) || ${ofNetwork.map((each) => where(each, '<= 1')).join(' && ')}))`,
+      `${isHighlyAvailable('self')} || (${clusterReplicaFields.map((name) => absentOr(name, '<= 1')).join(' && ')} && ` +
+      `(!has(self.ovnNetwork) || ${ovnReplicaFields.map((name) => absentOr(name, '<= 1')).join(' && ')}))`,
     message: 'availability must be HA to run more than one replica of MariaDB, RabbitMQ or an OVN database',
   },
   {
-    rule: databases.map((each) => where(each, 'in [0, 1, 3, 5]')).join(' && '),
+    rule: clusterReplicaFields.map((name) => absentOr(name, 'in [0, 1, 3, 5]')).join(' && '),
     message:
       'mariadb.replicas and rabbitmq.replicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance',
   },
   {
-    rule: `${highly('self')} || !${highly('oldSelf')}`,
+    rule: `${isHighlyAvailable('self')} || !${isHighlyAvailable('oldSelf')}`,
     message:
       'availability must remain HA, because clusters cannot be converted to standalone servers. To run fewer Pods, set replicas for each component, such as mariadb.replicas',
   },

@@ -1,34 +1,34 @@
 import { Builtin, HTTPRoute, type KubeObject, type ResourceType } from '../../../kube/object.ts';
-import { currentOf, type Said } from '../said.ts';
-import type { exposureFields, PublicEndpoints } from './public-spec.ts';
+import { currentConditionsOfType, type ExternalCondition } from '../said.ts';
+import type { exposureMethodFields, PublicEndpointsSpec } from './public-spec.ts';
 
 /** A method of exposing the APIs outside the cluster. It has one object for each API. */
 export interface ExposureMethod {
   /** The field of `endpoints.public` that enables it. */
-  readonly field: (typeof exposureFields)[number];
+  readonly field: (typeof exposureMethodFields)[number];
   /** The prefix of its child IDs. */
   readonly id: string;
   readonly type: ResourceType;
   /** The suffix of its object names. */
   readonly suffix?: string;
   /** The settings that cannot change on an object without interrupting its clients. A change creates a second object. */
-  readonly identity: (desired: PublicEndpoints) => readonly unknown[];
-  readonly annotations?: (desired: PublicEndpoints, api: string) => Readonly<Record<string, string>> | undefined;
-  readonly spec: (backend: Backend, desired: PublicEndpoints) => object;
+  readonly identity: (desired: PublicEndpointsSpec) => readonly unknown[];
+  readonly annotations?: (desired: PublicEndpointsSpec, api: string) => Readonly<Record<string, string>> | undefined;
+  readonly spec: (backend: ExposureBackend, desired: PublicEndpointsSpec) => object;
   /** The hosts that a live object routes. */
   readonly hosts: (live: KubeObject) => readonly string[];
   /** Returns why a live object does not accept traffic yet, or undefined if it does. */
-  readonly check: (live: KubeObject, desired: PublicEndpoints) => NotReady | undefined;
+  readonly check: (live: KubeObject, desired: PublicEndpointsSpec) => EndpointNotReady | undefined;
 }
 
-export interface NotReady {
+export interface EndpointNotReady {
   readonly reason: string;
   readonly message: string;
   readonly stalled?: true;
 }
 
 /** The API that an object routes to. */
-export interface Backend {
+export interface ExposureBackend {
   readonly hosts: readonly string[];
   /** The Secret with which an Ingress terminates TLS. Undefined for plain HTTP. */
   readonly tlsSecret: string | undefined;
@@ -38,23 +38,23 @@ export interface Backend {
   /** Port and weight of each backend of an HTTPRoute, which may connect over TLS. */
   readonly backends: readonly (readonly [number, number])[];
   /** True if requests must not time out, as for image uploads. */
-  readonly transfers: boolean;
+  readonly hasLongRequests: boolean;
   /** The labels of the API Pods. */
   readonly selector: Readonly<Record<string, string>>;
 }
 
-export const updatePending: NotReady = {
+export const endpointUpdatePending: EndpointNotReady = {
   reason: 'RouteNotAccepted',
   message: 'the latest change to this public endpoint has not taken effect yet',
 };
 
-export const gatewayMethod: ExposureMethod = {
+export const gatewayExposureMethod: ExposureMethod = {
   field: 'gateway',
   id: 'public-route',
   type: HTTPRoute,
   identity: ({ gateway }) => [gateway?.namespace, gateway?.name, gateway?.sectionName],
   spec: (
-    { hosts: hostnames, service: name, backends, transfers },
+    { hosts: hostnames, service: name, backends, hasLongRequests },
     { gateway: { backendTLS: _, ...gateway } = { name: '' } },
   ) => ({
     parentRefs: [{ group: HTTPRoute.group, kind: 'Gateway', ...gateway }],
@@ -63,7 +63,7 @@ export const gatewayMethod: ExposureMethod = {
       {
         matches: [{ path: { type: 'PathPrefix', value: '/' } }],
         backendRefs: backends.map(([port, weight]) => ({ group: '', kind: 'Service', name, port, weight })),
-        ...(transfers ? { timeouts: { request: '0s' } } : {}),
+        ...(hasLongRequests ? { timeouts: { request: '0s' } } : {}),
       },
     ],
   }),
@@ -76,25 +76,27 @@ export const gatewayMethod: ExposureMethod = {
       )
       .flatMap((parent) => parent.conditions ?? []);
     const gateway = `Gateway/${name} in namespace ${namespace}`;
-    const accepted = currentOf(live, conditions, 'Accepted');
+    const accepted = currentConditionsOfType(live, conditions, 'Accepted');
     const [first] = accepted;
     if (first === undefined)
       return conditions.length > 0
-        ? updatePending
+        ? endpointUpdatePending
         : { reason: 'RouteNotAccepted', message: `no Gateway controller has accepted the route for ${gateway}` };
     if (accepted.every(({ status }) => status !== 'True')) {
       const message = `${gateway} rejected the route: ${first.reason}: ${first.message}`;
       return { reason: 'RouteNotAccepted', message, stalled: true };
     }
     // A Gateway accepts a route whose backends it cannot resolve, and responds to its requests with status 500.
-    const unresolved = currentOf(live, conditions, 'ResolvedRefs').find(({ status }) => status === 'False');
+    const unresolved = currentConditionsOfType(live, conditions, 'ResolvedRefs').find(
+      ({ status }) => status === 'False',
+    );
     if (unresolved === undefined) return undefined;
     const message = `${gateway} cannot resolve the backend of the route: ${unresolved.reason}: ${unresolved.message}`;
     return { reason: 'BackendUnavailable', message };
   },
 };
 
-export const ingressMethod: ExposureMethod = {
+export const ingressExposureMethod: ExposureMethod = {
   field: 'ingress',
   id: 'public-ingress',
   type: Builtin.Ingress,
@@ -113,7 +115,7 @@ export const ingressMethod: ExposureMethod = {
   hosts: (live) => ((live['spec'] as IngressSpec).rules ?? []).flatMap(({ host }) => host ?? []),
   // An address is the only sign that a controller has admitted an Ingress.
   check: (live, { ingress }) => {
-    if (ingress?.waitForAddress === false || addressOf(live) !== undefined) return undefined;
+    if (ingress?.waitForAddress === false || getLoadBalancerAddress(live) !== undefined) return undefined;
     const message =
       'no ingress controller has published an address for this Ingress. Check spec.endpoints.public.ingress.className, ' +
       'or set waitForAddress to false if the controller does not publish addresses';
@@ -121,7 +123,7 @@ export const ingressMethod: ExposureMethod = {
   },
 };
 
-const serviceMethod: ExposureMethod = {
+const serviceExposureMethod: ExposureMethod = {
   field: 'service',
   id: 'public-service',
   type: Builtin.Service,
@@ -141,7 +143,8 @@ const serviceMethod: ExposureMethod = {
   hosts: () => [],
   check: (live) => {
     const { type, ports = [] } = live['spec'] as ServiceSpec;
-    const isAllocated = type === 'NodePort' ? ports[0]?.nodePort !== undefined : addressOf(live) !== undefined;
+    const isAllocated =
+      type === 'NodePort' ? ports[0]?.nodePort !== undefined : getLoadBalancerAddress(live) !== undefined;
     return isAllocated
       ? undefined
       : { reason: 'AddressPending', message: 'no load balancer has assigned an address to this Service' };
@@ -149,23 +152,27 @@ const serviceMethod: ExposureMethod = {
 };
 
 /** In the order of their precedence for the catalog URL. */
-export const exposureMethods: readonly ExposureMethod[] = [gatewayMethod, ingressMethod, serviceMethod];
+export const exposureMethods: readonly ExposureMethod[] = [
+  gatewayExposureMethod,
+  ingressExposureMethod,
+  serviceExposureMethod,
+];
 
 /** Returns the external port of a Service, and its address if it has a load balancer. */
-export function externalAddressOf(live: KubeObject): {
+export function getServiceExternalAddress(live: KubeObject): {
   readonly address?: string | undefined;
   readonly port?: number | undefined;
 } {
   const { type, ports: [port] = [] } = live['spec'] as ServiceSpec;
-  return { address: addressOf(live), port: type === 'NodePort' ? port?.nodePort : port?.port };
+  return { address: getLoadBalancerAddress(live), port: type === 'NodePort' ? port?.nodePort : port?.port };
 }
 
 /** Returns the name of the Secret with which a live Ingress terminates TLS. */
-export function tlsSecretOf(live: KubeObject | undefined): string | undefined {
+export function getIngressTlsSecretName(live: KubeObject | undefined): string | undefined {
   return (live?.['spec'] as IngressSpec | undefined)?.tls?.[0]?.secretName;
 }
 
-function addressOf(live: KubeObject): string | undefined {
+function getLoadBalancerAddress(live: KubeObject): string | undefined {
   const { loadBalancer } = (live['status'] ?? {}) as {
     loadBalancer?: { ingress?: { ip?: string; hostname?: string }[] };
   };
@@ -190,6 +197,6 @@ interface RouteSpec {
 interface RouteStatus {
   readonly parents?: readonly {
     readonly parentRef: { readonly name: string; readonly namespace?: string };
-    readonly conditions?: readonly Said[];
+    readonly conditions?: readonly ExternalCondition[];
   }[];
 }

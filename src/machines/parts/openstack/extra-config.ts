@@ -1,43 +1,51 @@
 import { z } from 'zod';
-import { text } from '../spec.ts';
-import { manifold, namedCode, namesIn, refusedOptions } from './refused-options.ts';
+import { patternStringField } from '../spec.ts';
+import {
+  multiValuedOptions,
+  pluginNameOptions,
+  optionNamesForFile,
+  forbiddenConfigOptions,
+} from './refused-options.ts';
 
 /**
  * Settings of the service’s own configuration files, set over what the operator renders. The rules on what may be set are
  * the API server's alone, and on each setting by itself: one that was admitted once stays, whatever else is changed.
  */
-export function extraConfig<const F extends string>(files: readonly [F, ...F[]], ...more: readonly SettingRule[]) {
+export function extraConfigField<const F extends string>(
+  files: readonly [F, ...F[]],
+  ...extraRules: readonly ExtraConfigRule[]
+) {
   return (
     z
       .array(
         z
           .strictObject({
             file: z.enum(files).describe('Name of the configuration file in which to set the option.'),
-            section: text(
+            section: patternStringField(
               64,
               /^[A-Za-z][\w.:-]*$/,
               'section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets',
             ).describe('Section of the configuration file, without brackets, such as DEFAULT.'),
-            key: text(
+            key: patternStringField(
               64,
               // oslo.config looks an option up with `_`; one with `-` would be accepted and never read.
               /^[A-Za-z][\w.]*$/,
               'key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file',
             ).describe('Name of the configuration option, such as debug.'),
-            value: oneLine()
+            value: singleLineValue()
               .optional()
               .describe(
                 'Value of the configuration option, on a single line. Set either the `value` field or the `values` field, but not both.',
               ),
             values: z
-              .array(oneLine())
+              .array(singleLineValue())
               .max(16)
               .optional()
               .describe(
                 'Values of a configuration option that can be repeated. The operator writes one line to the configuration file for each value. Set either the `value` field or the `values` field, but not both.',
               ),
           })
-          .meta({ 'x-kubernetes-validations': [...rulesFor(files[0]), ...more] }),
+          .meta({ 'x-kubernetes-validations': [...validationRulesFor(files[0]), ...extraRules] }),
       )
       .max(64)
       // One value for one option: of two, one would be accepted and then ignored.
@@ -49,40 +57,43 @@ export function extraConfig<const F extends string>(files: readonly [F, ...F[]],
   );
 }
 
-const oneLine = () => text(1024, /^[^\r\n\x00]*$/, 'each value must be a single line without NUL characters');
+const singleLineValue = () =>
+  patternStringField(1024, /^[^\r\n\x00]*$/, 'each value must be a single line without NUL characters');
 
-interface SettingRule {
+interface ExtraConfigRule {
   readonly rule: string;
   readonly messageExpression: string;
 }
 
 /** Refuses a setting with its name: the API server tells its place in the list only. */
-export function settingRule(rule: string, says: string): SettingRule {
+export function extraConfigRule(rule: string, messageSuffix: string): ExtraConfigRule {
   return {
     rule,
-    messageExpression: `'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' ${says}'`,
+    messageExpression: `'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' ${messageSuffix}'`,
   };
 }
 
 /** A service reads the same options from all of its files. */
-function rulesFor(file: string): readonly SettingRule[] {
-  const without = (options: string, says: string, unless = '') => {
-    const names = namesIn(file, options);
-    return names.length === 0 ? [] : [settingRule(`!(${isOneOf(names)})${unless}`, says)];
+function validationRulesFor(file: string): readonly ExtraConfigRule[] {
+  const forbidOptions = (options: string, messageSuffix: string, exception = '') => {
+    const names = optionNamesForFile(file, options);
+    return names.length === 0 ? [] : [extraConfigRule(`!(${matchesAnyOption(names)})${exception}`, messageSuffix)];
   };
   return [
-    settingRule('has(self.value) != has(self.values)', 'must have exactly one of value and values'),
-    settingRule(
-      `!has(self.values) || ${isOneOf(namesIn(file, manifold))}`,
+    extraConfigRule('has(self.value) != has(self.values)', 'must have exactly one of value and values'),
+    extraConfigRule(
+      `!has(self.values) || ${matchesAnyOption(optionNamesForFile(file, multiValuedOptions))}`,
       'must use value instead of values, because the option accepts only one value',
     ),
-    ...Object.values(refusedOptions).flatMap(({ says, options }) => without(options, says)),
-    ...without(
-      namedCode,
+    ...Object.values(forbiddenConfigOptions).flatMap(({ messageSuffix, options }) =>
+      forbidOptions(options, messageSuffix),
+    ),
+    ...forbidOptions(
+      pluginNameOptions,
       'must use short plugin or driver names, such as trunk. Python module paths are not allowed, because they can load arbitrary code',
       " || !has(self.value) || self.value.matches('^[^.]*$')",
     ),
-    settingRule(
+    extraConfigRule(
       "!self.key.matches('[A-Z]')",
       'must be lowercase, because OpenStack services ignore option names with uppercase letters',
     ),
@@ -90,11 +101,13 @@ function rulesFor(file: string): readonly SettingRule[] {
 }
 
 /** In CEL: names in one text are shorter than a list, and cheaper than a pattern. Sections are the same in any capitals. */
-function isOneOf(options: readonly string[]): string {
+function matchesAnyOption(options: readonly string[]): string {
   const names = options.filter((option) => !option.includes('/'));
-  const placed = options.filter((option) => option.includes('/'));
+  const qualifiedNames = options.filter((option) => option.includes('/'));
   return [
     ...(names.length === 0 ? [] : [`' ${names.join(' ')} '.contains(' ' + self.key + ' ')`]),
-    ...(placed.length === 0 ? [] : [`(self.section + '/' + self.key).matches('(?i)^(${placed.join('|')})$')`]),
+    ...(qualifiedNames.length === 0
+      ? []
+      : [`(self.section + '/' + self.key).matches('(?i)^(${qualifiedNames.join('|')})$')`]),
   ].join(' || ');
 }

@@ -2,7 +2,7 @@
  * The Python that Jobs speak to Keystone with. It looks first and changes only what differs, so twice is as good as
  * once; whatever Keystone refuses ends it with an error. Passwords come from files.
  */
-export const identityPrelude = `import json
+export const keystoneClientPrelude = `import json
 import sys
 import time
 

@@ -1,21 +1,21 @@
 import { z } from 'zod';
-import type { Child } from '../../engine/child.ts';
-import type { Use } from '../../engine/kind.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import type { Ini, Text } from '../../engine/text.ts';
-import { stampOf } from '../access/credential.ts';
-import { hasLeastPrivilege, type Privileged } from '../access/least-privilege.ts';
-import { authorityPath } from '../data/encryption.ts';
-import { given } from '../data/secret.ts';
-import { objectName, ref } from '../spec.ts';
-import { timeOutsFor } from '../time-outs.ts';
+import type { ManagedResource } from '../../engine/child.ts';
+import type { Dependency } from '../../engine/kind.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import type { IniSections, SecretTemplate } from '../../engine/text.ts';
+import { credentialTimestamp } from '../access/credential.ts';
+import { isLeastPrivilegeEnabled, type LeastPrivilegeSpec } from '../access/least-privilege.ts';
+import { caFilePath } from '../data/encryption.ts';
+import { userSecret } from '../data/secret.ts';
+import { objectNameField, dependencyRefField } from '../spec.ts';
+import { clusterClientTimeouts } from '../time-outs.ts';
 
 /** Fields of a service that speaks by RabbitMQ. */
-export const messagingFields = {
-  rabbitmqRef: ref('RabbitMQ', 'rabbitmq'),
+export const messagingSpecFields = {
+  rabbitmqRef: dependencyRefField('RabbitMQ', 'rabbitmq'),
   messageQueue: z
     .strictObject({
-      secretName: objectName('a Secret in this namespace')
+      secretName: objectNameField('a Secret in this namespace')
         .optional()
         .describe(
           'Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (rabbit://user:password@host:5672/vhost). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.',
@@ -25,21 +25,21 @@ export const messagingFields = {
     .describe('Connection to an external RabbitMQ that the operator does not manage.'),
 };
 
-export interface MessagingSpec extends Privileged {
+export interface MessagingSpec extends LeastPrivilegeSpec {
   readonly rabbitmqRef: string;
   readonly messageQueue: { readonly secretName?: string | undefined };
 }
 
 /** The RabbitMQ, as the peer `messaging`; none where the user named a Secret. */
-export const messagingUse: Use<MessagingSpec> = {
+export const messagingDependency: Dependency<MessagingSpec> = {
   kind: 'RabbitMQ',
   ref: (cr) => (cr.messageQueue.secretName === undefined ? cr.rabbitmqRef : undefined),
-  vital: true,
+  critical: true,
 };
 
 /** The Secret that the user named. */
-export function messagingSecret<Spec extends MessagingSpec>(): Child<Spec> {
-  return given<Spec>({
+export function externalMessageQueueSecret<Spec extends MessagingSpec>(): ManagedResource<Spec> {
+  return userSecret<Spec>({
     id: 'message-queue-secret',
     name: (cr) => cr.messageQueue.secretName,
     key: 'transport_url',
@@ -48,74 +48,88 @@ export function messagingSecret<Spec extends MessagingSpec>(): Child<Spec> {
 }
 
 /** Of the Secret with the passwords of a service's own users. */
-export const brokerUserId = 'broker-user';
+export const brokerUserSecretId = 'broker-user';
 
 /** Who of a service speaks: computes run what strangers bring, and may do less. */
-export type Role = 'service' | 'compute';
+export type BrokerUserRole = 'service' | 'compute';
 
-export function hasBrokerUser(spec: MessagingSpec): boolean {
-  return hasLeastPrivilege(spec) && spec.messageQueue.secretName === undefined;
+export function hasDedicatedBrokerUser(spec: MessagingSpec): boolean {
+  return isLeastPrivilegeEnabled(spec) && spec.messageQueue.secretName === undefined;
 }
 
 /** With which the names of all its users begin, and those of no other resource: no name of one has `_`. */
-export function userPrefix<Spec>({ kind, name }: Scope<Spec>): string {
+export function brokerUserNamePrefix<Spec>({ kind, name }: RenderContext<Spec>): string {
   return `${kind.toLowerCase()}_${name}_`;
 }
 
 /** The present user for this role, and the key of its password. */
-export function loginAs<Spec>(scope: Scope<Spec>, role: Role): { readonly name: string; readonly key: string } {
-  return { name: `${userPrefix(scope)}${role}_${stampOf(scope, brokerUserId)}`, key: `${role}-password` };
+export function currentBrokerLogin<Spec>(
+  scope: RenderContext<Spec>,
+  role: BrokerUserRole,
+): { readonly name: string; readonly key: string } {
+  return {
+    name: `${brokerUserNamePrefix(scope)}${role}_${credentialTimestamp(scope, brokerUserSecretId)}`,
+    key: `${role}-password`,
+  };
 }
 
 /** Nova stays where it was, and has that to itself: on the way to another, old and new Pods could not call each other. */
-export function vhostOf<Spec>({ kind, name }: Scope<Spec>): string {
+export function brokerVhostName<Spec>({ kind, name }: RenderContext<Spec>): string {
   return kind === 'Nova' ? '/' : name;
 }
 
 /** `rabbit://user:password@host:5671//`, for oslo.messaging. */
-export function transportUrl<Spec extends MessagingSpec>(scope: Scope<Spec>, role: Role = 'service'): Text {
+export function messagingTransportUrl<Spec extends MessagingSpec>(
+  scope: RenderContext<Spec>,
+  role: BrokerUserRole = 'service',
+): SecretTemplate {
   const { secretName } = scope.cr.spec.messageQueue;
-  if (secretName !== undefined) return [{ secret: secretName, key: 'transport_url', whose: 'user', as: 'broker' }];
-  const { name } = scope.peer('messaging');
-  const at = `@${name}.${scope.namespace}.svc:${amqpsPort}/`;
-  if (hasBrokerUser(scope.cr.spec)) {
-    const { name: user, key } = loginAs(scope, role);
-    return [`rabbit://${user}:`, { secret: childName(scope, brokerUserId), key, as: 'url' }, `${at}${vhostOf(scope)}`];
+  if (secretName !== undefined)
+    return [{ secret: secretName, key: 'transport_url', providedBy: 'user', encoding: 'broker' }];
+  const { name } = scope.dependency('messaging');
+  const hostPart = `@${name}.${scope.namespace}.svc:${amqpsPort}/`;
+  if (hasDedicatedBrokerUser(scope.cr.spec)) {
+    const { name: user, key } = currentBrokerLogin(scope, role);
+    return [
+      `rabbit://${user}:`,
+      { secret: managedResourceName(scope, brokerUserSecretId), key, encoding: 'url' },
+      `${hostPart}${brokerVhostName(scope)}`,
+    ];
   }
-  const secret = credentialsOf(name);
+  const secret = rabbitmqCredentialsSecretName(name);
   return [
     'rabbit://',
-    { secret, key: 'username', of: `RabbitMQ/${name}`, as: 'url' },
+    { secret, key: 'username', owner: `RabbitMQ/${name}`, encoding: 'url' },
     ':',
-    { secret, key: 'password', of: `RabbitMQ/${name}`, as: 'url' },
-    `${at}/`,
+    { secret, key: 'password', owner: `RabbitMQ/${name}`, encoding: 'url' },
+    `${hostPart}/`,
   ];
 }
 
 /** The Secret with user name and password of a RabbitMQ of ours. */
-export function credentialsOf(rabbitmq: string): string {
+export function rabbitmqCredentialsSecretName(rabbitmq: string): string {
   return `${rabbitmq}-credentials`;
 }
 
 export const amqpPort = 5672;
 export const amqpsPort = 5671;
 /** Of the management API, by TLS. */
-export const managementPort = 15671;
+export const rabbitmqManagementTlsPort = 15671;
 
 /** The ports by which a readiness probe knows that the queue is reached; none where only the user's Secret knows. */
-export function messagingPorts<Spec extends MessagingSpec>(scope: Scope<Spec>): readonly number[] {
+export function messagingProbePorts<Spec extends MessagingSpec>(scope: RenderContext<Spec>): readonly number[] {
   return scope.cr.spec.messageQueue.secretName === undefined ? [amqpsPort] : [];
 }
 
 /** RabbitMQ 4 has no other queues that outlive a broker. */
-export function messagingSections<Spec>(scope: Scope<Spec>): Ini {
-  const trust = scope.uses('messaging') ? { ssl: true, ssl_ca_file: authorityPath('messaging') } : {};
+export function messagingConfigSections<Spec>(scope: RenderContext<Spec>): IniSections {
+  const tlsOptions = scope.hasDependency('messaging') ? { ssl: true, ssl_ca_file: caFilePath('messaging') } : {};
   return {
     oslo_messaging_rabbit: {
       rabbit_quorum_queue: true,
       rabbit_transient_quorum_queue: true,
-      ...trust,
-      ...timeOutsFor(scope, 'messaging'),
+      ...tlsOptions,
+      ...clusterClientTimeouts(scope, 'messaging'),
     },
   };
 }

@@ -1,5 +1,5 @@
 /** What Nova's metadata API and Neutron's agent know each other by: a Secret of Neutron's. */
-export const metadataSecretOf = {
+export const metadataProxySecret = {
   id: 'metadata-secret',
   key: 'secret',
   nameFor: (neutron: string): string => `${neutron}-metadata-secret`,

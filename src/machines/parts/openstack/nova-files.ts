@@ -1,37 +1,43 @@
-import type { Files } from '../../engine/child.ts';
-import type { Scope } from '../../engine/scope.ts';
-import type { Ini, Text } from '../../engine/text.ts';
-import { databaseFiles, databaseOf } from '../data/database.ts';
-import { forgetScript } from '../nodes/nova-hosts.ts';
-import { computeNodeFiles, libvirtSections, type NovaSpec } from '../nodes/nova-node.ts';
-import { uwsgiFiles } from '../pods/uwsgi.ts';
-import { callTimeOuts } from '../time-outs.ts';
-import { apiOf, networkUrl, type PublicSpec } from './api.ts';
-import { trustOption } from '../tls/api-tls.ts';
-import { clearingFiles } from '../tls/error-queue.ts';
-import { type CatalogEntry, catalogFiles } from './catalog.ts';
-import { cellScript, discoverScript, novaSchemaScript } from './cell-scripts.ts';
-import { proxySection, screenSection } from './consoles.ts';
-import { authtokenSection, loginSection, regionOf } from './identity.ts';
-import { chassisFiles } from './pretended-chassis.ts';
-import { messagingSections, type MessagingSpec, transportUrl } from './messaging.ts';
-import { metadataSecretOf } from './metadata.ts';
-import { cacheSection, commonSections, databaseSection, type Extra, osloConfig } from './oslo.ts';
+import type { FileTemplates } from '../../engine/child.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import type { IniSections, SecretTemplate } from '../../engine/text.ts';
+import { databaseSqlFiles, getServiceDatabase } from '../data/database.ts';
+import { deregisterComputeHostsScript } from '../nodes/nova-hosts.ts';
+import { computeNodeConfigFiles, libvirtConfigSections, type ComputeNodeSpec } from '../nodes/nova-node.ts';
+import { uwsgiConfigFiles } from '../pods/uwsgi.ts';
+import { apiCallTimeoutOptions } from '../time-outs.ts';
+import { dependencyApiRef, neutronApiUrl, type ApiEndpointSpec } from './api.ts';
+import { apiCAFileOption } from '../tls/api-tls.ts';
+import { opensslErrorWorkaroundFiles } from '../tls/error-queue.ts';
+import { type CatalogEntry, catalogJobFiles } from './catalog.ts';
+import { createCellScript, discoverComputeHostsScript, novaSchemaScript } from './cell-scripts.ts';
+import { proxyVncConfigSection, computeVncConfigSection } from './consoles.ts';
+import { keystoneAuthtokenSection, keystoneAuthOptions, getKeystoneRegion } from './identity.ts';
+import { fakeChassisCertificateFiles } from './pretended-chassis.ts';
+import { messagingConfigSections, type MessagingSpec, messagingTransportUrl } from './messaging.ts';
+import { metadataProxySecret } from './metadata.ts';
+import {
+  cacheConfigSection,
+  commonOsloSections,
+  databaseConfigSection,
+  type ExtraConfigEntry,
+  renderOsloConfig,
+} from './oslo.ts';
 
 /** What Nova says that its files depend on. */
-interface FilesSpec extends MessagingSpec, NovaSpec, PublicSpec {
-  readonly extraConfig: readonly Extra[];
+interface NovaConfigSpec extends MessagingSpec, ComputeNodeSpec, ApiEndpointSpec {
+  readonly extraConfig: readonly ExtraConfigEntry[];
   readonly virtType: 'kvm' | 'qemu' | 'fake';
   readonly database: { readonly secretName?: string | undefined };
 }
 
-export const conf = '/etc/nova/nova.conf';
-export const ports = { api: 8774, metadata: 8775 };
+export const novaConfigPath = '/etc/nova/nova.conf';
+export const novaApiPorts = { api: 8774, metadata: 8775 };
 const databases = { api: 'nova_api', cell0: 'nova_cell0', cell: 'nova' };
-export const novaDatabases = [databases.api, databases.cell, databases.cell0];
+export const novaDatabaseNames = [databases.api, databases.cell, databases.cell0];
 
 /** The settings of the server of this API. */
-export function serverOf(id: 'api' | 'metadata'): string {
+export function novaUwsgiFileName(id: 'api' | 'metadata'): string {
   return `${id}-uwsgi.ini`;
 }
 
@@ -39,85 +45,102 @@ export function serverOf(id: 'api' | 'metadata'): string {
  * Who tells a compute by which device of its node a port, a disk or an accelerator comes to a server, or what to mount for
  * one. Where the catalog said who that is, whoever writes it would choose among the devices of all nodes.
  */
-function networkGiver<Spec extends FilesSpec>(scope: Scope<Spec>): Ini[string] {
-  return { endpoint_override: networkUrl(apiOf(scope, 'network')) };
+function pinnedNeutronEndpoint<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): IniSections[string] {
+  return { endpoint_override: neutronApiUrl(dependencyApiRef(scope, 'network')) };
 }
 
 /** There is none of them in this version, so that nobody answers. Nova reads the version from the URL of Cinder. */
-function otherGivers(): Ini {
-  const nobody = 'http://127.0.0.1:9';
+function disabledServiceSections(): IniSections {
+  const unreachableUrl = 'http://127.0.0.1:9';
   return {
-    cinder: { endpoint_template: `${nobody}/v3` },
-    cyborg: { endpoint_override: nobody },
-    manila: { endpoint_override: nobody },
+    cinder: { endpoint_template: `${unreachableUrl}/v3` },
+    cyborg: { endpoint_override: unreachableUrl },
+    manila: { endpoint_override: unreachableUrl },
   };
 }
 
 /** Every file that a program or Job of Nova reads. */
-export function novaFiles<Spec extends FilesSpec>(scope: Scope<Spec>, entry: CatalogEntry<Spec>): Files {
-  const database = databaseOf(scope, novaDatabases);
-  const named = (name: string): string => database.names[novaDatabases.indexOf(name)] ?? name;
+export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(
+  scope: RenderContext<Spec>,
+  entry: CatalogEntry<Spec>,
+): FileTemplates {
+  const database = getServiceDatabase(scope, novaDatabaseNames);
+  const actualDatabaseName = (name: string): string => database.names[novaDatabaseNames.indexOf(name)] ?? name;
   const { extraConfig: extra, virtType } = scope.cr.spec;
-  const neutron = scope.peer('network').name;
-  const metadataSecret: Text = [
-    { secret: metadataSecretOf.nameFor(neutron), key: metadataSecretOf.key, of: `Neutron/${neutron}`, as: 'ini' },
+  const neutron = scope.dependency('network').name;
+  const metadataSecret: SecretTemplate = [
+    {
+      secret: metadataProxySecret.nameFor(neutron),
+      key: metadataProxySecret.key,
+      owner: `Neutron/${neutron}`,
+      encoding: 'ini',
+    },
   ];
-  const login = { ...loginSection(scope, entry.name), ...callTimeOuts(scope, 15) };
-  const internal = { valid_interfaces: 'internal' };
-  const network = { ...login, ...internal, ...networkGiver(scope) };
-  const common: Ini = {
-    service_user: { ...login, send_service_user_token: true },
+  const authOptions = { ...keystoneAuthOptions(scope, entry.name), ...apiCallTimeoutOptions(scope, 15) };
+  const internalInterface = { valid_interfaces: 'internal' };
+  const neutronOptions = { ...authOptions, ...internalInterface, ...pinnedNeutronEndpoint(scope) };
+  const sharedSections: IniSections = {
+    service_user: { ...authOptions, send_service_user_token: true },
     // As itself everywhere, so that nothing waits for the users of others.
-    placement: { ...login, ...internal },
-    glance: { region_name: regionOf(scope), ...internal, ...trustOption(scope), ...callTimeOuts(scope, 15) },
+    placement: { ...authOptions, ...internalInterface },
+    glance: {
+      region_name: getKeystoneRegion(scope),
+      ...internalInterface,
+      ...apiCAFileOption(scope),
+      ...apiCallTimeoutOptions(scope, 15),
+    },
     upgrade_levels: { compute: 'auto' },
-    ...otherGivers(),
-    ...messagingSections(scope),
-    ...commonSections,
+    ...disabledServiceSections(),
+    ...messagingConfigSections(scope),
+    ...commonOsloSections,
   };
-  const general = { use_stderr: true, state_path: '/var/lib/nova', transport_url: transportUrl(scope) };
+  const defaultSection = { use_stderr: true, state_path: '/var/lib/nova', transport_url: messagingTransportUrl(scope) };
   return {
-    'nova.conf': osloConfig('nova.conf', extra, {
-      DEFAULT: general,
-      api_database: databaseSection(database, named(databases.api)),
-      database: databaseSection(database, named(databases.cell)),
-      cache: cacheSection(scope),
-      keystone_authtoken: authtokenSection(scope, entry.name, entry.type),
-      neutron: { ...network, service_metadata_proxy: true, metadata_proxy_shared_secret: metadataSecret },
+    'nova.conf': renderOsloConfig('nova.conf', extra, {
+      DEFAULT: defaultSection,
+      api_database: databaseConfigSection(database, actualDatabaseName(databases.api)),
+      database: databaseConfigSection(database, actualDatabaseName(databases.cell)),
+      cache: cacheConfigSection(scope),
+      keystone_authtoken: keystoneAuthtokenSection(scope, entry.name, entry.type),
+      neutron: { ...neutronOptions, service_metadata_proxy: true, metadata_proxy_shared_secret: metadataSecret },
       wsgi: { api_paste_config: '/etc/nova/api-paste.ini' },
       // The Job maps computes, when they are there.
       scheduler: { workers: 1, discover_hosts_in_cells_interval: -1 },
       conductor: { workers: 1 },
-      vnc: proxySection(scope.cr.spec),
-      ...common,
+      vnc: proxyVncConfigSection(scope.cr.spec),
+      ...sharedSections,
     }),
     // A compute has no way to a database.
-    'nova-compute.conf': osloConfig('nova.conf', extra, {
+    'nova-compute.conf': renderOsloConfig('nova.conf', extra, {
       DEFAULT: {
-        ...general,
-        transport_url: transportUrl(scope, 'compute'),
+        ...defaultSection,
+        transport_url: messagingTransportUrl(scope, 'compute'),
         compute_driver: virtType === 'fake' ? 'fake.FakeDriverWithoutFakeNodes' : 'libvirt.LibvirtDriver',
       },
-      ...(virtType === 'fake' ? {} : libvirtSections(virtType)),
+      ...(virtType === 'fake' ? {} : libvirtConfigSections(virtType)),
       // It makes and binds ports, which may take long, and keeps nobody else waiting.
-      neutron: { ...network, ...callTimeOuts(scope, 120) },
-      vnc: screenSection(scope.cr.spec),
-      ...common,
-      glance: { ...common['glance'], ...callTimeOuts(scope, 600) },
+      neutron: { ...neutronOptions, ...apiCallTimeoutOptions(scope, 120) },
+      vnc: computeVncConfigSection(scope.cr.spec),
+      ...sharedSections,
+      glance: { ...sharedSections['glance'], ...apiCallTimeoutOptions(scope, 600) },
     }),
-    ...(virtType === 'fake' ? chassisFiles(scope) : computeNodeFiles(scope)),
-    ...uwsgiFiles(scope, { module: 'nova.wsgi.osapi_compute:application', port: ports.api, conf }, serverOf('api')),
-    ...uwsgiFiles(
+    ...(virtType === 'fake' ? fakeChassisCertificateFiles(scope) : computeNodeConfigFiles(scope)),
+    ...uwsgiConfigFiles(
       scope,
-      { module: 'nova.wsgi.metadata:application', port: ports.metadata, conf },
-      serverOf('metadata'),
+      { module: 'nova.wsgi.osapi_compute:application', port: novaApiPorts.api, conf: novaConfigPath },
+      novaUwsgiFileName('api'),
     ),
-    'schema.sh': [novaSchemaScript(named(databases.cell0))],
-    'cell.sh': [cellScript],
-    'discover.sh': [discoverScript],
-    'forget.py': [forgetScript],
-    ...clearingFiles,
-    ...catalogFiles(scope, entry),
-    ...databaseFiles(database),
+    ...uwsgiConfigFiles(
+      scope,
+      { module: 'nova.wsgi.metadata:application', port: novaApiPorts.metadata, conf: novaConfigPath },
+      novaUwsgiFileName('metadata'),
+    ),
+    'schema.sh': [novaSchemaScript(actualDatabaseName(databases.cell0))],
+    'cell.sh': [createCellScript],
+    'discover.sh': [discoverComputeHostsScript],
+    'forget.py': [deregisterComputeHostsScript],
+    ...opensslErrorWorkaroundFiles,
+    ...catalogJobFiles(scope, entry),
+    ...databaseSqlFiles(database),
   };
 }

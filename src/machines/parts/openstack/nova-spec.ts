@@ -1,28 +1,28 @@
 import { z } from 'zod';
-import type { Rule } from '../../engine/kind.ts';
-import { nodesStatus } from '../../engine/status/nodes.ts';
-import { nodeRollout } from '../nodes/node-rollout.ts';
-import { siblingRules } from '../pods/pod-spec.ts';
-import { databaseRules, ref, serviceFields, text } from '../spec.ts';
-import { apiStatus } from './api.ts';
-import { consoleEndpoint } from './consoles.ts';
-import { extraConfig } from './extra-config.ts';
-import { messagingFields } from './messaging.ts';
+import type { CelValidationRule } from '../../engine/kind.ts';
+import { nodesStatusSchema } from '../../engine/status/nodes.ts';
+import { nodeRolloutField } from '../nodes/node-rollout.ts';
+import { imageTagRequiredRules } from '../pods/pod-spec.ts';
+import { databaseServiceRules, dependencyRefField, commonServiceFields, patternStringField } from '../spec.ts';
+import { apiStatusFields } from './api.ts';
+import { consoleEndpointField } from './consoles.ts';
+import { extraConfigField } from './extra-config.ts';
+import { messagingSpecFields } from './messaging.ts';
 
 /** What a Nova may say. */
-export const novaSpec = z.strictObject({
-  ...serviceFields,
-  ...messagingFields,
-  placementRef: ref('Placement', 'placement'),
-  glanceRef: ref('Glance', 'glance'),
-  neutronRef: ref('Neutron', 'neutron'),
+export const novaSpecSchema = z.strictObject({
+  ...commonServiceFields,
+  ...messagingSpecFields,
+  placementRef: dependencyRefField('Placement', 'placement'),
+  glanceRef: dependencyRefField('Glance', 'glance'),
+  neutronRef: dependencyRefField('Neutron', 'neutron'),
   virtType: z
     .enum(['kvm', 'qemu', 'fake'])
     .default('kvm')
     .describe(
       "Virtualization type for instances. kvm uses hardware virtualization, and qemu uses software emulation. fake uses Nova's fake driver, which runs no virtual machines and is intended for testing. Defaults to kvm.",
     ),
-  cellName: text(
+  cellName: patternStringField(
     32,
     /^[a-z]([-a-z0-9]*[a-z0-9])?$/,
     'cellName must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as cell1',
@@ -43,25 +43,25 @@ export const novaSpec = z.strictObject({
     .describe(
       'Storage backend for the ephemeral disks of instances. The only supported value is local (the default), which stores the disks on the compute node.',
     ),
-  nodeRollout,
-  consoleEndpoint,
-  extraConfig: extraConfig(['nova.conf']),
+  nodeRollout: nodeRolloutField,
+  consoleEndpoint: consoleEndpointField,
+  extraConfig: extraConfigField(['nova.conf']),
 });
 
 /** The status fields that are specific to Nova. */
-export const novaStatus = z.object({
-  ...apiStatus,
+export const novaStatusSchema = z.object({
+  ...apiStatusFields,
   cellUUID: z.string().max(36).optional().describe('UUID of the cell in the Nova API database.'),
   computes: z
     .string()
     .max(16)
     .optional()
     .describe('Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
-  nodes: nodesStatus.optional(),
+  nodes: nodesStatusSchema.optional(),
 });
 
-export const novaRules: readonly Rule[] = [
-  ...databaseRules,
+export const novaValidationRules: readonly CelValidationRule[] = [
+  ...databaseServiceRules,
   {
     rule: 'self.cellName == oldSelf.cellName',
     message:
@@ -85,5 +85,5 @@ export const novaRules: readonly Rule[] = [
     rule: "self.ephemeralStorage == 'local'",
     message: 'ephemeralStorage must be local, because ceph is not supported yet',
   },
-  ...siblingRules('nova-api'),
+  ...imageTagRequiredRules('nova-api'),
 ];

@@ -1,14 +1,14 @@
-import type { Child, Finding } from '../../engine/child.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { withAnswersAhead } from '../checkpoint-answers.ts';
-import { onDatabase, type DatabaseSpec } from '../data/database.ts';
-import { releaseFor, releaseOn, type Imaged } from '../data/releases.ts';
-import { dataKey } from '../data/schema.ts';
-import { job, type Blocked } from '../pods/job.ts';
+import type { ManagedResource, Observation } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import { withWriteAheadOutputs } from '../checkpoint-answers.ts';
+import { databaseJobMutex, type DatabaseSpec } from '../data/database.ts';
+import { desiredRelease, schemaRelease, type ImageSpec } from '../data/releases.ts';
+import { migrationJobInputs } from '../data/schema.ts';
+import { jobResource, type BlockedResult } from '../pods/job.ts';
 import { withMigrationBudget } from '../pods/migration.ts';
-import type { Program } from '../pods/pod-spec.ts';
-import { bin, collectingSeldom } from '../pods/program.ts';
-import { conf } from './nova-files.ts';
+import type { ContainerOptions } from '../pods/pod-spec.ts';
+import { kollaVenvBinary, withRelaxedPythonGc } from '../pods/program.ts';
+import { novaConfigPath } from './nova-files.ts';
 
 /*
  * The order of a Nova upgrade after the schema migration (ADR 29, and `doc/source/admin/upgrades.rst` in Nova):
@@ -20,146 +20,186 @@ import { conf } from './nova-files.ts';
  * 4. The Job `-online-migrations`.
  */
 
-const versionsID = 'compute-versions';
-const migrationsID = 'online-migrations';
+const versionsJobId = 'compute-versions';
+const migrationsJobId = 'online-migrations';
 const controlReleaseEntry = 'control-release';
 
 /** The release that all compute services are known to run. It differs from the desired release during an upgrade. */
-function computeRelease<Spec extends Imaged>(scope: Scope<Spec>): string {
-  return scope.record.jobOutputs[versionsID] ?? releaseFor(scope);
+function computeRelease<Spec extends ImageSpec>(scope: RenderContext<Spec>): string {
+  return scope.checkpoint.jobOutputs[versionsJobId] ?? desiredRelease(scope);
 }
 
-function isUpgrading<Spec extends Imaged>(scope: Scope<Spec>): boolean {
-  return computeRelease(scope) !== releaseFor(scope);
+function isUpgrading<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolean {
+  return computeRelease(scope) !== desiredRelease(scope);
 }
 
 /** Environment for the control services. Nova does not read it. Its change restarts the Pods, which lifts the RPC pin. */
-export function rpcPinEnv<Spec extends Imaged>(scope: Scope<Spec>): Record<string, string> {
+export function rpcPinEnv<Spec extends ImageSpec>(scope: RenderContext<Spec>): Record<string, string> {
   return { COMPUTE_RELEASE: computeRelease(scope) };
 }
 
 /** Returns `workload`, which is not updated during a release upgrade until `first` runs the new release. */
-export function upgradedAfter<Spec extends Imaged>(first: readonly Child<Spec>[], workload: Child<Spec>): Child<Spec> {
+export function upgradedAfter<Spec extends ImageSpec>(
+  predecessors: readonly ManagedResource<Spec>[],
+  workload: ManagedResource<Spec>,
+): ManagedResource<Spec> {
   return {
     ...workload,
-    look: (scope) => {
-      const found = workload.look(scope);
-      if (found.due?.verb !== 'apply' || found.settled || !isUpgrading(scope)) return found;
-      return waitFor(found, first.map((child) => child.look(scope)).find(({ settled }) => !settled)?.by);
+    observe: (scope) => {
+      const observation = workload.observe(scope);
+      if (observation.action?.verb !== 'apply' || observation.completed || !isUpgrading(scope)) return observation;
+      return withholdActionIfBlocked(
+        observation,
+        predecessors.map((resource) => resource.observe(scope)).find(({ completed }) => !completed)?.involvedObject,
+      );
     },
   };
 }
 
 /** Returns `workload`, which records a new release in the checkpoint before it receives that release. */
-export function withReleaseRecorded<Spec extends Imaged>(workload: Child<Spec>): Child<Spec> {
+export function withReleaseRecorded<Spec extends ImageSpec>(workload: ManagedResource<Spec>): ManagedResource<Spec> {
   return {
     ...workload,
-    look: (scope) => {
-      const found = workload.look(scope);
-      const isTracked = isUpgrading(scope) || controlReleaseEntry in scope.record.jobOutputs;
-      return isTracked ? withAnswersAhead(found, { [controlReleaseEntry]: releaseFor(scope) }) : found;
+    observe: (scope) => {
+      const observation = workload.observe(scope);
+      const isTracked = isUpgrading(scope) || controlReleaseEntry in scope.checkpoint.jobOutputs;
+      return isTracked
+        ? withWriteAheadOutputs(observation, { [controlReleaseEntry]: desiredRelease(scope) })
+        : observation;
     },
   };
 }
 
 /** Returns true if a Nova service may have registered with a later release. Older services then refuse to start. */
-export function hasRunLaterRelease<Spec extends Imaged>(scope: Scope<Spec>): boolean {
-  return (scope.record.jobOutputs[controlReleaseEntry] ?? computeRelease(scope)) > releaseFor(scope);
+export function hasRunLaterRelease<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolean {
+  return (scope.checkpoint.jobOutputs[controlReleaseEntry] ?? computeRelease(scope)) > desiredRelease(scope);
 }
 
 /** Blocks the next upgrade until the online data migrations of the current release have completed, as Nova requires. */
-export function unfinishedUpgrade<Spec extends Imaged>(scope: Scope<Spec>): Blocked | undefined {
-  const [current, desired] = [releaseOn(scope.record), releaseFor(scope)];
-  const migrated = scope.record.jobOutputs[migrationsID];
+export function checkPreviousUpgradeFinished<Spec extends ImageSpec>(
+  scope: RenderContext<Spec>,
+): BlockedResult | undefined {
+  const [current, desired] = [schemaRelease(scope.checkpoint), desiredRelease(scope)];
+  const migrated = scope.checkpoint.jobOutputs[migrationsJobId];
   if (current === undefined || migrated === undefined || desired <= current || migrated >= current) return undefined;
   const message =
     `Nova/${scope.name} cannot upgrade to ${desired} because the online data migrations of ${current} have not ` +
     `completed. Set spec.release to ${current} and wait until Nova/${scope.name} is Ready`;
   return {
-    blocked: { stalled: true, reason: 'IncompatibleRelease', message, by: { kind: scope.kind, name: scope.name } },
+    blocked: {
+      stalled: true,
+      reason: 'IncompatibleRelease',
+      message,
+      involvedObject: { kind: scope.kind, name: scope.name },
+    },
   };
 }
 
-interface NovaUpgrade<Spec> {
-  readonly controlServices: readonly Child<Spec>[];
-  readonly computes: Child<Spec>;
+interface NovaUpgradeOptions<Spec> {
+  readonly controlServices: readonly ManagedResource<Spec>[];
+  readonly computes: ManagedResource<Spec>;
   /** The container of a Job with Nova's image and configuration. */
-  readonly container: (scope: Scope<Spec>) => Omit<Program, 'name' | 'command'>;
+  readonly container: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name' | 'command'>;
 }
 
 /** The Job `-compute-versions`. It runs only in a release upgrade, and fails with the names of outdated compute services. */
-export function computeVersionsJob<Spec extends Imaged>({ computes, container }: NovaUpgrade<Spec>): Child<Spec> {
-  const check = job<Spec>({
-    id: versionsID,
-    alone: onDatabase,
+export function computeVersionCheckJob<Spec extends ImageSpec>({
+  computes,
+  container,
+}: NovaUpgradeOptions<Spec>): ManagedResource<Spec> {
+  const checkJob = jobResource<Spec>({
+    id: versionsJobId,
+    mutex: databaseJobMutex,
     after: computes,
-    key: (scope) => ({ release: releaseFor(scope) }),
-    program: (scope) => ({
+    inputs: (scope) => ({ release: desiredRelease(scope) }),
+    container: (scope) => ({
       ...container(scope),
-      name: versionsID,
-      command: [bin('python3'), '-c', computeVersionsScript, '--config-file', conf],
+      name: versionsJobId,
+      command: [kollaVenvBinary('python3'), '-c', computeVersionCheckScript, '--config-file', novaConfigPath],
       env: { WAIT_SECONDS: '60' },
     }),
   });
   return {
-    ...check,
-    look: (scope) => {
-      const by = { kind: check.type.kind, name: check.nameIn(scope) };
-      const found: Finding =
-        isUpgrading(scope) || scope.record.jobs[versionsID] !== undefined
-          ? check.look(scope)
-          : { is: 'ready', settled: true, reason: 'NotNeeded', message: 'No upgrade is in progress', by };
-      if (found.is !== 'ready') return found;
-      return { ...found, learned: { ...found.learned, jobOutputs: { [versionsID]: releaseFor(scope) } } };
+    ...checkJob,
+    observe: (scope) => {
+      const jobRef = { kind: checkJob.type.kind, name: checkJob.name(scope) };
+      const observation: Observation =
+        isUpgrading(scope) || scope.checkpoint.jobs[versionsJobId] !== undefined
+          ? checkJob.observe(scope)
+          : {
+              health: 'ready',
+              completed: true,
+              reason: 'NotNeeded',
+              message: 'No upgrade is in progress',
+              involvedObject: jobRef,
+            };
+      if (observation.health !== 'ready') return observation;
+      return {
+        ...observation,
+        checkpointPatch: { ...observation.checkpointPatch, jobOutputs: { [versionsJobId]: desiredRelease(scope) } },
+      };
     },
   };
 }
 
 /** The Job `-online-migrations` and its disruption budget. */
-export function onlineMigrations<Spec extends Imaged & DatabaseSpec>(part: NovaUpgrade<Spec>): readonly Child<Spec>[] {
-  const migrations = job<Spec>({
-    id: migrationsID,
-    alone: onDatabase,
+export function onlineDataMigrationResources<Spec extends ImageSpec & DatabaseSpec>(
+  options: NovaUpgradeOptions<Spec>,
+): readonly ManagedResource<Spec>[] {
+  const migrations = jobResource<Spec>({
+    id: migrationsJobId,
+    mutex: databaseJobMutex,
     isMigration: true,
-    key: (scope) => dataKey(scope, migrationsID, part.container(scope).image),
-    program: (scope) => ({
-      ...part.container(scope),
-      name: migrationsID,
-      command: collectingSeldom([bin('nova-manage'), '--config-file', conf, 'db', 'online_data_migrations']),
+    inputs: (scope) => migrationJobInputs(scope, migrationsJobId, options.container(scope).image),
+    container: (scope) => ({
+      ...options.container(scope),
+      name: migrationsJobId,
+      command: withRelaxedPythonGc([
+        kollaVenvBinary('nova-manage'),
+        '--config-file',
+        novaConfigPath,
+        'db',
+        'online_data_migrations',
+      ]),
     }),
-    learn: (scope) => ({ jobOutputs: { [migrationsID]: releaseFor(scope) } }),
+    checkpointOnSuccess: (scope) => ({ jobOutputs: { [migrationsJobId]: desiredRelease(scope) } }),
   });
-  const blocker = (scope: Scope<Spec>): Finding['by'] | undefined => {
-    if (isUpgrading(scope)) return { kind: 'Job', name: childName(scope, versionsID) };
+  const findBlocker = (scope: RenderContext<Spec>): Observation['involvedObject'] | undefined => {
+    if (isUpgrading(scope)) return { kind: 'Job', name: managedResourceName(scope, versionsJobId) };
     // A new deployment has no older services.
-    if (scope.record.jobs[migrationsID] === undefined) return undefined;
-    const computes = part.computes.look(scope);
-    if (!computes.settled) return computes.by;
-    const services = part.controlServices.map((child) => child.look(scope));
-    return services.find(({ is, due }) => is !== 'ready' || due !== undefined)?.by;
+    if (scope.checkpoint.jobs[migrationsJobId] === undefined) return undefined;
+    const computes = options.computes.observe(scope);
+    if (!computes.completed) return computes.involvedObject;
+    const services = options.controlServices.map((resource) => resource.observe(scope));
+    return services.find(({ health, action }) => health !== 'ready' || action !== undefined)?.involvedObject;
   };
   return withMigrationBudget({
     ...migrations,
-    look: (scope) => {
-      const found = migrations.look(scope);
-      return found.due?.verb === 'create' ? waitFor(found, blocker(scope)) : found;
+    observe: (scope) => {
+      const observation = migrations.observe(scope);
+      return observation.action?.verb === 'create'
+        ? withholdActionIfBlocked(observation, findBlocker(scope))
+        : observation;
     },
   });
 }
 
 /** Withholds the pending action while there is a blocker. `absent` is the least severe state, so the status shows the blocker. */
-function waitFor(found: Finding, blocker: Finding['by'] | undefined): Finding {
-  if (blocker === undefined) return found;
-  const { due: _, ...rest } = found;
-  const message = `${found.by.kind}/${found.by.name} is waiting for ${blocker.kind}/${blocker.name}`;
-  return { ...rest, is: 'absent', reason: 'Waiting', message };
+function withholdActionIfBlocked(
+  observation: Observation,
+  blocker: Observation['involvedObject'] | undefined,
+): Observation {
+  if (blocker === undefined) return observation;
+  const { action: _, ...rest } = observation;
+  const message = `${observation.involvedObject.kind}/${observation.involvedObject.name} is waiting for ${blocker.kind}/${blocker.name}`;
+  return { ...rest, health: 'absent', reason: 'Waiting', message };
 }
 
 /**
  * Waits up to $WAIT_SECONDS until every compute service has the service version of this release. A Pod can be ready
  * before its service has registered. The filter matches `service_get_minimum_version`, from which Nova derives the pin.
  */
-export const computeVersionsScript = `import os
+export const computeVersionCheckScript = `import os
 import sys
 import time
 

@@ -1,79 +1,85 @@
 import type { V1Probe } from '@kubernetes/client-node';
 import type { KubeObject } from '../../../kube/object.ts';
-import type { Files } from '../../engine/child.ts';
-import type { Scope } from '../../engine/scope.ts';
-import type { Ini } from '../../engine/text.ts';
-import { shown as tlsOptionsIn } from '../data/raft.ts';
-import { staleClientProbe } from '../data/stale-clients.ts';
-import { transportOf } from '../data/transport.ts';
+import type { FileTemplates } from '../../engine/child.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import type { IniSections } from '../../engine/text.ts';
+import { ovnTlsArgs as tlsOptionsIn } from '../data/raft.ts';
+import { staleOvsdbClientProbe } from '../data/stale-clients.ts';
+import { transportSecretName } from '../data/transport.ts';
 
 /** What a client of OVN's databases reads of their OVNNetwork. */
-export interface Network {
+export interface OvnConnectionInfo {
   readonly name: string;
   readonly northboundDBAddresses?: string;
   readonly southboundDBAddresses?: string;
 }
 
 /** The options of Neutron that name them, and their keys in the Secret that all who may speak to these databases have. */
-const credentials = { private_key: 'tls.key', certificate: 'tls.crt', ca_cert: 'ca.crt' } as const;
+const tlsOptionKeys = { private_key: 'tls.key', certificate: 'tls.crt', ca_cert: 'ca.crt' } as const;
 
-const directory = '/etc/openstack/ovn';
-const path = (key: string): string => `${directory}/${key}`;
-const file = (key: string): string => `ovn-${key}`;
+const tlsDirectory = '/etc/openstack/ovn';
+const mountPathFor = (key: string): string => `${tlsDirectory}/${key}`;
+const configKeyFor = (key: string): string => `ovn-${key}`;
 
 /** The OVNNetwork that Neutron uses. */
-export function networkOf<Spec>(scope: Scope<Spec>): Network {
-  const { name, object } = scope.peer('network');
-  return networkIn(name, object);
+export function getOvnConnectionInfo<Spec>(scope: RenderContext<Spec>): OvnConnectionInfo {
+  const { name, object } = scope.dependency('network');
+  return ovnConnectionInfoFromStatus(name, object);
 }
 
-export function networkIn(name: string, object: KubeObject | undefined): Network {
-  return { ...(object?.['status'] as Partial<Network> | undefined), name };
+export function ovnConnectionInfoFromStatus(name: string, object: KubeObject | undefined): OvnConnectionInfo {
+  return { ...(object?.['status'] as Partial<OvnConnectionInfo> | undefined), name };
 }
 
 /** The client certificate exists only after the OVNNetwork has started, so the configuration omits it until then. */
-function hasAddresses({ southboundDBAddresses }: Network): boolean {
+function hasAddresses({ southboundDBAddresses }: OvnConnectionInfo): boolean {
   return southboundDBAddresses !== undefined;
 }
 
 /** Of `[ovn]`: where these databases are, and who it is that asks. */
-export function ovnSection(network: Network, ...databases: readonly ('nb' | 'sb')[]): Ini[string] {
+export function ovnConfigSection(
+  network: OvnConnectionInfo,
+  ...databases: readonly ('nb' | 'sb')[]
+): IniSections[string] {
   const { northboundDBAddresses: nb = '', southboundDBAddresses: sb = '' } = network;
-  const shown = hasAddresses(network) ? Object.entries(credentials) : [];
+  const tlsEntries = hasAddresses(network) ? Object.entries(tlsOptionKeys) : [];
   const options = databases.flatMap((database) => [
     [`ovn_${database}_connection`, { nb, sb }[database]],
-    ...shown.map(([option, key]) => [`ovn_${database}_${option}`, path(key)]),
+    ...tlsEntries.map(([option, key]) => [`ovn_${database}_${option}`, mountPathFor(key)]),
   ]);
-  return Object.fromEntries(options) as Ini[string];
+  return Object.fromEntries(options) as IniSections[string];
 }
 
 /**
  * Returns the liveness probe that restarts a Neutron process after one of its databases was rebuilt, combined with
  * `httpProbe`. Returns nothing for standalone databases, which have one address and no log index.
  */
-export function ovnLiveness(
-  network: Network,
+export function ovnClientLivenessProbe(
+  network: OvnConnectionInfo,
   databases: readonly ('nb' | 'sb')[],
   httpProbe?: V1Probe,
 ): { readonly liveness?: V1Probe } {
   const { northboundDBAddresses: nb = '', southboundDBAddresses: sb = '' } = network;
   if (!sb.includes(',')) return {};
-  const tlsOptions = tlsOptionsIn(directory);
+  const tlsOptions = tlsOptionsIn(tlsDirectory);
   const remotes = databases.map((database) => ({ database, addresses: { nb, sb }[database], tlsOptions }));
-  return { liveness: staleClientProbe(remotes, httpProbe) };
+  return { liveness: staleOvsdbClientProbe(remotes, httpProbe) };
 }
 
 /** Path → key of the Secret `-config`, of what those options name. */
-export function ovnPaths(network: Network): Readonly<Record<string, string>> {
+export function ovnClientCertificatePaths(network: OvnConnectionInfo): Readonly<Record<string, string>> {
   if (!hasAddresses(network)) return {};
-  return Object.fromEntries(Object.values(credentials).map((key) => [path(key), file(key)]));
+  return Object.fromEntries(Object.values(tlsOptionKeys).map((key) => [mountPathFor(key), configKeyFor(key)]));
 }
 
-export function ovnFiles(network: Network): Files {
+export function ovnClientCertificateFiles(network: OvnConnectionInfo): FileTemplates {
   if (!hasAddresses(network)) return {};
   const { name } = network;
-  const secret = transportOf({ name });
+  const secret = transportSecretName({ name });
   return Object.fromEntries(
-    Object.values(credentials).map((key) => [file(key), [{ secret, key, of: `OVNNetwork/${name}`, as: 'pem' }]]),
+    Object.values(tlsOptionKeys).map((key) => [
+      configKeyFor(key),
+      [{ secret, key, owner: `OVNNetwork/${name}`, encoding: 'pem' }],
+    ]),
   );
 }

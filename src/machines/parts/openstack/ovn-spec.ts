@@ -1,52 +1,52 @@
 import { z } from 'zod';
-import type { Rule } from '../../engine/kind.ts';
-import { nodeRollout } from '../nodes/node-rollout.ts';
-import { siblingRules } from '../pods/pod-spec.ts';
+import type { CelValidationRule } from '../../engine/kind.ts';
+import { nodeRolloutField } from '../nodes/node-rollout.ts';
+import { imageTagRequiredRules } from '../pods/pod-spec.ts';
 import {
-  deletionPolicy,
-  image,
-  networkPolicy,
-  placement,
-  release,
-  releaseRules,
-  spread,
-  storage,
+  deletionPolicyField,
+  imageField,
+  networkPolicyField,
+  schedulingFields,
+  releaseField,
+  releaseMatchesImageRules,
+  spreadField,
+  storageField,
   storageRulesFor,
-  text,
+  patternStringField,
 } from '../spec.ts';
 
-const members = (what: string) =>
+const databaseReplicasField = (databaseName: string) =>
   z
     .int()
     .min(0)
     .max(5)
     .default(1)
     .describe(
-      `Number of members of the OVN ${what} database. To run more than 1 member, set enableRaftClustering to true. Set to 0 to stop the database and keep its data. Defaults to 1.`,
+      `Number of members of the OVN ${databaseName} database. To run more than 1 member, set enableRaftClustering to true. Set to 0 to stop the database and keep its data. Defaults to 1.`,
     );
 
 /** The spec of an OVNNetwork. */
-export const ovnSpec = z.strictObject({
-  image,
-  release,
-  ...placement,
-  northboundDBReplicas: members('northbound'),
-  southboundDBReplicas: members('southbound'),
+export const ovnNetworkSpecSchema = z.strictObject({
+  image: imageField,
+  release: releaseField,
+  ...schedulingFields,
+  northboundDBReplicas: databaseReplicasField('northbound'),
+  southboundDBReplicas: databaseReplicasField('southbound'),
   northdReplicas: z
     .int()
     .min(0)
     .max(9)
     .default(1)
     .describe('Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 1.'),
-  dbStorage: storage,
+  dbStorage: storageField,
   enableRaftClustering: z
     .boolean()
     .default(false)
     .describe(
       'Whether to run the OVN databases as Raft clusters. A cluster of 3 members tolerates the loss of one member. Cannot be disabled after it is enabled. Defaults to false.',
     ),
-  spread,
-  nodeRollout,
+  spread: spreadField,
+  nodeRollout: nodeRolloutField,
   openVSwitchUpdateStrategy: z
     .enum(['RollingUpdate', 'OnDelete'])
     .default('RollingUpdate')
@@ -57,26 +57,26 @@ export const ovnSpec = z.strictObject({
     .boolean()
     .default(false)
     .describe("Whether to share the OVN deployment of the cluster's CNI plugin. Not supported yet, and must be false."),
-  externalNorthboundDB: text(
+  externalNorthboundDB: patternStringField(
     255,
     /^(tcp|ssl):[A-Za-z0-9.:-]+$/,
     'externalNorthboundDB must have the form tcp:HOST:PORT or ssl:HOST:PORT, such as tcp:ovn.example.com:6641',
   )
     .optional()
     .describe('Address of an externally managed OVN northbound database. Not supported yet, and must not be set.'),
-  networkPolicy,
-  deletionPolicy,
+  networkPolicy: networkPolicyField,
+  deletionPolicy: deletionPolicyField,
 });
 
-export const ovnRules: readonly Rule[] = [
-  ...releaseRules,
+export const ovnNetworkValidationRules: readonly CelValidationRule[] = [
+  ...releaseMatchesImageRules,
   {
     rule: 'self.enableRaftClustering || (self.northboundDBReplicas <= 1 && self.southboundDBReplicas <= 1)',
     message: 'northboundDBReplicas and southboundDBReplicas must be 0 or 1 unless enableRaftClustering is true',
   },
   {
     rule: ['self.northboundDBReplicas', 'self.southboundDBReplicas']
-      .map((each) => `(!has(${each}) || ${each} in [0, 1, 3, 5])`)
+      .map((field) => `(!has(${field}) || ${field} in [0, 1, 3, 5])`)
       .join(' && '),
     message:
       'northboundDBReplicas and southboundDBReplicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance',
@@ -94,6 +94,6 @@ export const ovnRules: readonly Rule[] = [
     rule: '!has(self.externalNorthboundDB)',
     message: 'externalNorthboundDB must not be set, because external OVN databases are not supported yet',
   },
-  ...siblingRules('ovn-nb-db-server'),
+  ...imageTagRequiredRules('ovn-nb-db-server'),
   ...storageRulesFor('dbStorage'),
 ];

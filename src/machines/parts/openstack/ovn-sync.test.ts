@@ -1,54 +1,61 @@
 import { describe, expect, it } from 'vitest';
-import { mariadbSaying, scopeWith } from '../../../../test/support/scope.ts';
-import { learn, type Key } from '../../engine/ledger.ts';
-import { acceptedNetworks, networksJob } from './ovn-sync.ts';
+import { readyMariaDbWithStatus, createRenderContext } from '../../../../test/support/scope.ts';
+import { applyPatch, type JobInputs } from '../../engine/ledger.ts';
+import { resyncOvnOnDataAccepted, ovnDatabaseSyncJob } from './ovn-sync.ts';
 
-const child = networksJob(() => ({ name: 'ovn-sync', image: 'i', user: 1, command: ['sync'], mounts: [] }));
+const syncJob = ovnDatabaseSyncJob(() => ({ name: 'ovn-sync', image: 'i', user: 1, command: ['sync'], mounts: [] }));
 
-function given(record: Key | undefined, northbound?: string, database: object = { dataID: 'd1' }) {
-  return scopeWith({
+function buildScope(recordedInputs: JobInputs | undefined, northbound?: string, database: object = { dataID: 'd1' }) {
+  return createRenderContext({
     kind: 'Neutron',
-    record: { dataID: 'd1', jobs: record === undefined ? {} : { 'ovn-sync': record } },
-    peers: {
-      database: mariadbSaying(database),
-      network: mariadbSaying(northbound === undefined ? {} : { dataID: northbound }),
+    checkpoint: { dataID: 'd1', jobs: recordedInputs === undefined ? {} : { 'ovn-sync': recordedInputs } },
+    dependencies: {
+      database: readyMariaDbWithStatus(database),
+      network: readyMariaDbWithStatus(northbound === undefined ? {} : { dataID: northbound }),
     },
   });
 }
 
 describe('the Job that puts networks back into OVN', () => {
-  const known = { database: 'd1', northbound: 'n1' };
+  const currentInputs = { database: 'd1', northbound: 'n1' };
 
   it('does not run where nothing is on record, and learns what is there: no upgrade of the operator runs it', () => {
-    const found = child.look(given(undefined, 'n1'));
-    expect(found).toMatchObject({ is: 'ready', settled: true, learned: { jobs: { 'ovn-sync': known } } });
-    expect(found.due).toBeUndefined();
-    expect(child.look(given(undefined)).learned).toBeUndefined();
+    const observation = syncJob.observe(buildScope(undefined, 'n1'));
+    expect(observation).toMatchObject({
+      health: 'ready',
+      completed: true,
+      checkpointPatch: { jobs: { 'ovn-sync': currentInputs } },
+    });
+    expect(observation.action).toBeUndefined();
+    expect(syncJob.observe(buildScope(undefined)).checkpointPatch).toBeUndefined();
   });
 
   it.each([
-    { what: 'it is the data on record', says: 'n1' },
-    { what: 'OVN does not say which data it has', says: undefined },
-  ])('does not run where $what', ({ says }) => {
-    expect(child.look(given(known, says))).toMatchObject({ is: 'ready', settled: true });
-    expect(child.look(given(known, says)).due).toBeUndefined();
+    { what: 'it is the data on record', reportedDataID: 'n1' },
+    { what: 'OVN does not say which data it has', reportedDataID: undefined },
+  ])('does not run where $what', ({ reportedDataID }) => {
+    expect(syncJob.observe(buildScope(currentInputs, reportedDataID))).toMatchObject({
+      health: 'ready',
+      completed: true,
+    });
+    expect(syncJob.observe(buildScope(currentInputs, reportedDataID)).action).toBeUndefined();
   });
 
   it('runs where OVN has other data than the one on record', () => {
-    const found = child.look(given(known, 'n2'));
-    expect(found).toMatchObject({ is: 'lost', settled: false, due: { verb: 'create' } });
-    expect(found.message).toContain('northbound');
+    const observation = syncJob.observe(buildScope(currentInputs, 'n2'));
+    expect(observation).toMatchObject({ health: 'lost', completed: false, action: { verb: 'create' } });
+    expect(observation.message).toContain('northbound');
   });
 
-  it.each(['restored', 'empty'])('runs where a person has accepted other data of MariaDB as %s', (as) => {
-    const database = { dataID: 'd2', acceptedData: `d2=${as}` };
-    for (const record of [known, undefined]) {
-      const scope = given(record, 'n1', database);
-      const { dataID, jobs } = learn(scope.record, acceptedNetworks(scope) ?? {});
+  it.each(['restored', 'empty'])('runs where a person has accepted other data of MariaDB as %s', (acceptance) => {
+    const database = { dataID: 'd2', acceptedData: `d2=${acceptance}` };
+    for (const recordedInputs of [currentInputs, undefined]) {
+      const scope = buildScope(recordedInputs, 'n1', database);
+      const { dataID, jobs } = applyPatch(scope.checkpoint, resyncOvnOnDataAccepted(scope) ?? {});
       expect(dataID).toBe('d2');
-      const after = { ...scope, record: { ...scope.record, dataID, jobs } };
-      expect(child.look(after as typeof scope)).toMatchObject({ is: 'lost', due: { verb: 'create' } });
+      const after = { ...scope, checkpoint: { ...scope.checkpoint, dataID, jobs } };
+      expect(syncJob.observe(after as typeof scope)).toMatchObject({ health: 'lost', action: { verb: 'create' } });
     }
-    expect(acceptedNetworks(given(known, 'n1'))?.jobs).toBeUndefined();
+    expect(resyncOvnOnDataAccepted(buildScope(currentInputs, 'n1'))?.jobs).toBeUndefined();
   });
 });

@@ -1,56 +1,61 @@
-import type { Child } from '../../engine/child.ts';
-import { outlive, type Key, type Lesson } from '../../engine/ledger.ts';
-import type { Scope } from '../../engine/scope.ts';
-import { acceptedData, onDatabase, trustedIdentity } from '../data/database.ts';
-import { job } from '../pods/job.ts';
-import type { Program } from '../pods/pod-spec.ts';
+import type { ManagedResource } from '../../engine/child.ts';
+import { invalidateForNewData, type JobInputs, type CheckpointPatch } from '../../engine/ledger.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import { checkpointPatchForAcceptedData, databaseJobMutex, verifyDatabaseDataID } from '../data/database.ts';
+import { jobResource } from '../pods/job.ts';
+import type { ContainerOptions } from '../pods/pod-spec.ts';
 
-const id = 'ovn-sync';
+const syncJobId = 'ovn-sync';
 
 /**
  * Job `-ovn-sync`: makes OVN's northbound database what Neutron's own says, where either is another than the one that this
  * resource worked with. Where it remembers none, what is there now is right: a new cloud has nothing to put back.
  */
-export function networksJob<Spec>(program: (scope: Scope<Spec>) => Program): Child<Spec> {
-  const task = job<Spec>({
-    id,
-    alone: onDatabase,
-    key: (scope) => {
-      const database = trustedIdentity(scope);
-      return typeof database === 'string' ? keyOf(scope, database) : database;
+export function ovnDatabaseSyncJob<Spec>(
+  buildContainer: (scope: RenderContext<Spec>) => ContainerOptions,
+): ManagedResource<Spec> {
+  const syncJob = jobResource<Spec>({
+    id: syncJobId,
+    mutex: databaseJobMutex,
+    inputs: (scope) => {
+      const database = verifyDatabaseDataID(scope);
+      return typeof database === 'string' ? syncJobInputs(scope, database) : database;
     },
-    program,
+    container: buildContainer,
   });
   return {
-    ...task,
-    look: (scope) => {
-      if (scope.record.jobs[id] !== undefined) return task.look(scope);
-      const by = { kind: task.type.kind, name: task.nameIn(scope) };
-      const database = trustedIdentity(scope);
-      const key = typeof database === 'string' ? keyOf(scope, database) : undefined;
+    ...syncJob,
+    observe: (scope) => {
+      if (scope.checkpoint.jobs[syncJobId] !== undefined) return syncJob.observe(scope);
+      const jobRef = { kind: syncJob.type.kind, name: syncJob.name(scope) };
+      const database = verifyDatabaseDataID(scope);
+      const inputs = typeof database === 'string' ? syncJobInputs(scope, database) : undefined;
       return {
-        is: 'ready',
-        settled: true,
+        health: 'ready',
+        completed: true,
         reason: 'NotNeeded',
         message: 'The OVN northbound database does not need to be resynchronized',
-        by,
-        ...(key?.['northbound'] === undefined ? {} : { learned: { jobs: { [id]: key } } }),
+        involvedObject: jobRef,
+        ...(inputs?.['northbound'] === undefined ? {} : { checkpointPatch: { jobs: { [syncJobId]: inputs } } }),
       };
     },
   };
 }
 
 /** While OVN does not say which data it has, it has what it had: unknown is no change. */
-function keyOf<Spec>(scope: Scope<Spec>, database: string): Key {
-  const { dataID } = (scope.peer('network').object?.['status'] ?? {}) as { dataID?: string };
-  const northbound = dataID ?? scope.record.jobs[id]?.['northbound'];
+function syncJobInputs<Spec>(scope: RenderContext<Spec>, database: string): JobInputs {
+  const { dataID } = (scope.dependency('network').object?.['status'] ?? {}) as { dataID?: string };
+  const northbound = dataID ?? scope.checkpoint.jobs[syncJobId]?.['northbound'];
   return { database, ...(northbound === undefined ? {} : { northbound }) };
 }
 
 /** As `acceptedData`; what OVN has are the networks of the database that is gone. */
-export function acceptedNetworks<Spec>(scope: Scope<Spec>): Lesson | undefined {
-  const lesson = acceptedData(scope);
-  if (lesson?.jobs === undefined) return lesson;
-  const { dataID: database = '' } = scope.record;
-  return { ...lesson, jobs: { ...lesson.jobs, [id]: lesson.jobs[id] ?? outlive({ database }) } };
+export function resyncOvnOnDataAccepted<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
+  const patch = checkpointPatchForAcceptedData(scope);
+  if (patch?.jobs === undefined) return patch;
+  const { dataID: database = '' } = scope.checkpoint;
+  return {
+    ...patch,
+    jobs: { ...patch.jobs, [syncJobId]: patch.jobs[syncJobId] ?? invalidateForNewData({ database }) },
+  };
 }

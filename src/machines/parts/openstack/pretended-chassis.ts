@@ -1,41 +1,46 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
-import type { Files } from '../../engine/child.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import type { Unknown } from '../applied.ts';
-import { directPod, little, type Program } from '../pods/pod-spec.ts';
-import { bin } from '../pods/program.ts';
-import { networkIn, ovnFiles, ovnPaths, type Network } from './ovn-client.ts';
+import type { FileTemplates } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import type { UndeterminedState } from '../applied.ts';
+import { restrictedPodSpec, minimalResourceRequests, type ContainerOptions } from '../pods/pod-spec.ts';
+import { kollaVenvBinary } from '../pods/program.ts';
+import {
+  ovnConnectionInfoFromStatus,
+  ovnClientCertificateFiles,
+  ovnClientCertificatePaths,
+  type OvnConnectionInfo,
+} from './ovn-client.ts';
 
 /** There once OVN knows of it, in the memory that every container has. */
-const entered = '/dev/shm/entered';
+const registeredMarkerPath = '/dev/shm/entered';
 
 /**
  * A compute that pretends has no ovn-controller, and Neutron binds no port to a host that OVN does not know. This program
  * stands in for one: it enters the host into the southbound database, and says now and then that it lives. It gets the
  * paths of its key, its certificate and the authority for a database that asks who it is, and none for another.
  */
-function program([key = '', certificate = '', authority = '']: readonly string[]): string {
-  const plain = 'socket.create_connection((host, int(port)), 10)';
-  const [ssl, trusting, connected] =
+function fakeChassisScript([key = '', certificate = '', caCertificate = '']: readonly string[]): string {
+  const plainConnection = 'socket.create_connection((host, int(port)), 10)';
+  const [sslImport, tlsSetup, connection] =
     key === ''
-      ? ['', '', plain]
+      ? ['', '', plainConnection]
       : [
           'ssl, ',
-          `trusted = ssl.create_default_context(cafile='${authority}')
+          `trusted = ssl.create_default_context(cafile='${caCertificate}')
 trusted.check_hostname = False
 trusted.load_cert_chain('${certificate}', '${key}')
 `,
-          `trusted.wrap_socket(${plain})`,
+          `trusted.wrap_socket(${plainConnection})`,
         ];
-  return `import json, os, signal, socket, ${ssl}sys, time
+  return `import json, os, signal, socket, ${sslImport}sys, time
 
 host, port = os.environ['SOUTHBOUND'].rsplit(':', 1)
 name = os.environ['HOSTNAME']
 ours = [['name', '==', name]]
-${trusting}
+${tlsSetup}
 
 def transact(*operations):
-    with ${connected} as connection:
+    with ${connection} as connection:
         connection.sendall(json.dumps({'method': 'transact', 'params': ['OVN_Southbound', *operations], 'id': 0}).encode())
         said = b''
         while True:
@@ -85,7 +90,7 @@ signal.signal(signal.SIGTERM, end)
 while True:
     try:
         live()
-        open('${entered}', 'w').close()
+        open('${registeredMarkerPath}', 'w').close()
     except (OSError, RuntimeError) as error:
         print(error, flush=True)
     time.sleep(20)
@@ -93,47 +98,49 @@ while True:
 }
 
 /** The network of a Nova whose computes pretend, which it knows by its Neutron. */
-function networkOfChassis<Spec>(scope: Scope<Spec>): Network | undefined {
-  const { ovnRef } = (scope.peer('network').object?.['spec'] ?? {}) as { ovnRef?: string };
-  return ovnRef === undefined ? undefined : networkIn(ovnRef, scope.resource('OVNNetwork', ovnRef));
+function findOvnNetwork<Spec>(scope: RenderContext<Spec>): OvnConnectionInfo | undefined {
+  const { ovnRef } = (scope.dependency('network').object?.['spec'] ?? {}) as { ovnRef?: string };
+  return ovnRef === undefined
+    ? undefined
+    : ovnConnectionInfoFromStatus(ovnRef, scope.getCustomResource('OVNNetwork', ovnRef));
 }
 
 /**
  * Holds the configuration while an existing OVNNetwork reports no address, for example after a restore without statuses.
  * Rendering it in that state would remove the client certificate of the chassis.
  */
-export function missingChassisAddress<Spec>(scope: Scope<Spec>): Unknown | undefined {
-  const network = networkOfChassis(scope);
+export function checkFakeChassisAddress<Spec>(scope: RenderContext<Spec>): UndeterminedState | undefined {
+  const network = findOvnNetwork(scope);
   if (network === undefined || network.southboundDBAddresses !== undefined) return undefined;
-  const by = { kind: 'OVNNetwork', name: network.name };
-  if (scope.resource(by.kind, by.name) === undefined) return undefined;
-  const message = `${by.kind}/${by.name} has not reported the address of its southbound database yet`;
-  return { unknown: { reason: 'DependencyNotReady', message, by } };
+  const networkRef = { kind: 'OVNNetwork', name: network.name };
+  if (scope.getCustomResource(networkRef.kind, networkRef.name) === undefined) return undefined;
+  const message = `${networkRef.kind}/${networkRef.name} has not reported the address of its southbound database yet`;
+  return { unknown: { reason: 'DependencyNotReady', message, involvedObject: networkRef } };
 }
 
 /** What it shows to the databases of that network. */
-export function chassisFiles<Spec>(scope: Scope<Spec>): Files {
-  const network = networkOfChassis(scope);
-  return network === undefined ? {} : ovnFiles(network);
+export function fakeChassisCertificateFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
+  const network = findOvnNetwork(scope);
+  return network === undefined ? {} : ovnClientCertificateFiles(network);
 }
 
 /** The Pod of a compute that pretends, with its chassis. */
-export function withChassis<Spec>(
-  scope: Scope<Spec>,
+export function withFakeChassisSidecar<Spec>(
+  scope: RenderContext<Spec>,
   pod: V1PodSpec,
-  beside: Pick<Program, 'image' | 'user'>,
+  baseContainer: Pick<ContainerOptions, 'image' | 'user'>,
 ): V1PodSpec {
-  const network = networkOfChassis(scope);
+  const network = findOvnNetwork(scope);
   if (network === undefined) return pod;
-  const shown = Object.entries(ovnPaths(network));
-  const { containers } = directPod(scope, {
-    ...beside,
+  const certificatePaths = Object.entries(ovnClientCertificatePaths(network));
+  const { containers } = restrictedPodSpec(scope, {
+    ...baseContainer,
     name: 'chassis',
-    command: [bin('python3'), '-c', program(shown.map(([at]) => at))],
+    command: [kollaVenvBinary('python3'), '-c', fakeChassisScript(certificatePaths.map(([path]) => path))],
     env: { SOUTHBOUND: `${network.name}-sb-db.${scope.namespace}.svc:6642` },
-    readiness: { exec: { command: ['test', '-e', entered] }, periodSeconds: 5 },
-    mounts: shown.map(([at, file]) => ({ at, secret: childName(scope, 'config'), file })),
-    requests: little,
+    readiness: { exec: { command: ['test', '-e', registeredMarkerPath] }, periodSeconds: 5 },
+    mounts: certificatePaths.map(([at, file]) => ({ path: at, secret: managedResourceName(scope, 'config'), file })),
+    requests: minimalResourceRequests,
   });
   return { ...pod, containers: [...pod.containers, ...containers] };
 }

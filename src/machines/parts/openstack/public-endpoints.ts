@@ -1,26 +1,32 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
-import type { Child } from '../../engine/child.ts';
-import { isOvertaken } from '../../engine/ledger.ts';
-import { objectFor, selectorFor } from '../../engine/ownership.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { storedLedger } from '../../engine/status/stored.ts';
-import { applied, type Judgement } from '../applied.ts';
-import { optional } from '../optional.ts';
-import { backendsOf } from '../tls/backend-tls.ts';
-import { isReadyNow, securedOf, type Cloud } from '../tls/cloud-tls.ts';
-import { allSlotsOf, identityOf, isOwned, slotsOf, type Slot } from './exposure-slots.ts';
+import type { ManagedResource } from '../../engine/child.ts';
+import { isJobRunInvalidated } from '../../engine/ledger.ts';
+import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import { readStatusCheckpoint } from '../../engine/status/stored.ts';
+import { serverSideAppliedResource, type HealthResult } from '../applied.ts';
+import { optionalResource } from '../optional.ts';
+import { routeBackendWeights } from '../tls/backend-tls.ts';
+import { isReadyAtCurrentGeneration, getTlsSpec, type ControlPlaneTlsSpec } from '../tls/cloud-tls.ts';
+import {
+  listAllExposureSlots,
+  exposureIdentity,
+  isExposureSlotOwned,
+  listExposureSlots,
+  type ExposureSlot,
+} from './exposure-slots.ts';
 import {
   exposureMethods,
-  externalAddressOf,
-  gatewayMethod,
-  ingressMethod,
-  tlsSecretOf,
-  updatePending,
-  type Backend,
-  type NotReady,
+  getServiceExternalAddress,
+  gatewayExposureMethod,
+  ingressExposureMethod,
+  getIngressTlsSecretName,
+  endpointUpdatePending,
+  type ExposureBackend,
+  type EndpointNotReady,
 } from './exposure.ts';
-import { askedOf, type PublicApi, type PublicEndpoints } from './public-spec.ts';
+import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './public-spec.ts';
 
 /**
  * Exposes the APIs of a control plane outside the cluster. Every change has the same order: the new object becomes ready,
@@ -30,54 +36,54 @@ import { askedOf, type PublicApi, type PublicEndpoints } from './public-spec.ts'
 const OPEN = 'Open';
 
 /** Returns one child for each exposure method. Its members are the desired and the obsolete objects of all APIs. */
-export function publicChildren(apis: readonly PublicApi[]): readonly Child<Cloud>[] {
+export function publicEndpointResources(apis: readonly PublicApi[]): readonly ManagedResource<ControlPlaneTlsSpec>[] {
   return exposureMethods.map((method) => ({
-    ...applied<Cloud>({
+    ...serverSideAppliedResource<ControlPlaneTlsSpec>({
       id: method.id,
       type: method.type,
-      want: () => {
+      desired: () => {
         throw new Error(`${method.id} is a group of objects and has no desired object itself`);
       },
     }),
-    members: (scope) =>
+    instances: (scope) =>
       apis
-        .flatMap((api) => slotsOf(scope, method, api))
-        .map((slot) => (slot.isDesired ? desiredChild(slot) : obsoleteChild(slot))),
+        .flatMap((api) => listExposureSlots(scope, method, api))
+        .map((slot) => (slot.isDesired ? desiredEndpointResource(slot) : obsoleteEndpointResource(slot))),
   }));
 }
 
-function desiredChild(slot: Slot): Child<Cloud> {
+function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPlaneTlsSpec> {
   const { id, suffix, method, api } = slot;
-  const child = applied<Cloud>({
+  const endpointResource = serverSideAppliedResource<ControlPlaneTlsSpec>({
     id,
     suffix,
     type: method.type,
-    want: (scope, self) => {
-      const desired = desiredIn(scope);
-      const object = objectFor(scope, self, id, { [Annotation.exposure]: identityOf(method, desired) });
-      const spec = method.spec(backendOf(scope, slot), desired);
-      return { object: { ...object, spec }, told: method.annotations?.(desired, api.id) };
+    desired: (scope, self) => {
+      const desired = desiredPublicEndpoints(scope);
+      const object = buildManagedObject(scope, self, id, { [Annotation.exposure]: exposureIdentity(method, desired) });
+      const spec = method.spec(buildExposureBackend(scope, slot), desired);
+      return { object: { ...object, spec }, extraAnnotations: method.annotations?.(desired, api.id) };
     },
     // The controller that implements the object may fill in other fields.
-    complete: (_, live) => live,
-    judge: (scope, live): Judgement => {
-      const at = `${live.kind}/${live.metadata.name}`;
+    withDefaults: (_, live) => live,
+    assessHealth: (scope, live): HealthResult => {
+      const objectName = `${live.kind}/${live.metadata.name}`;
       const problem = checkSlot(scope, slot);
       if (problem === undefined)
         return {
-          is: 'ready',
-          settled: true,
+          health: 'ready',
+          completed: true,
           reason: OPEN,
-          message: `${at} is ready`,
-          learned: { completed: { [id]: OPEN } },
+          message: `${objectName} is ready`,
+          checkpointPatch: { completed: { [id]: OPEN } },
         };
-      const settled = scope.record.completed[id] === OPEN;
-      return { ...problem, is: 'progressing', settled, message: `${at}: ${problem.message}` };
+      const wasReady = scope.checkpoint.completed[id] === OPEN;
+      return { ...problem, health: 'progressing', completed: wasReady, message: `${objectName}: ${problem.message}` };
     },
   });
   return {
-    ...child,
-    foreign: (scope) => {
+    ...endpointResource,
+    watches: (scope) => {
       const name = requiredSecret(scope, slot);
       return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];
     },
@@ -85,62 +91,74 @@ function desiredChild(slot: Slot): Child<Cloud> {
 }
 
 /** An object of an earlier spec stays unchanged until it has been replaced. */
-function obsoleteChild(slot: Slot): Child<Cloud> {
-  const child = desiredChild(slot);
-  const removed = optional(child, () => ({
+function obsoleteEndpointResource(slot: ExposureSlot): ManagedResource<ControlPlaneTlsSpec> {
+  const endpointResource = desiredEndpointResource(slot);
+  const removed = optionalResource(endpointResource, () => ({
     reason: 'NotNeeded',
     message: 'This endpoint is no longer published in the Keystone catalog',
   }));
   return {
-    ...child,
-    foreign: () => [],
-    look: (scope) => {
-      const learned = { completed: { [slot.id]: undefined } };
-      if (!isOwned(scope, slot) || isReplaced(scope, slot.api)) return { ...removed.look(scope), learned };
-      const by = { kind: child.type.kind, name: child.nameIn(scope) };
-      const message = `${by.kind}/${by.name} is kept until the new public endpoint is ready and registered in the Keystone catalog`;
-      return { is: 'ready', settled: true, reason: 'Waiting', message, by, learned };
+    ...endpointResource,
+    watches: () => [],
+    observe: (scope) => {
+      const patch = { completed: { [slot.id]: undefined } };
+      if (!isExposureSlotOwned(scope, slot) || isReplaced(scope, slot.api))
+        return { ...removed.observe(scope), checkpointPatch: patch };
+      const objectRef = { kind: endpointResource.type.kind, name: endpointResource.name(scope) };
+      const message = `${objectRef.kind}/${objectRef.name} is kept until the new public endpoint is ready and registered in the Keystone catalog`;
+      return {
+        health: 'ready',
+        completed: true,
+        reason: 'Waiting',
+        message,
+        involvedObject: objectRef,
+        checkpointPatch: patch,
+      };
     },
   };
 }
 
 /** Returns true if all desired objects of an API are ready and the catalog has the desired URL. */
-function isReplaced(scope: Scope<Cloud>, api: PublicApi): boolean {
-  const desired = allSlotsOf(scope, api).filter(({ isDesired }) => isDesired);
+function isReplaced(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): boolean {
+  const desired = listAllExposureSlots(scope, api).filter(({ isDesired }) => isDesired);
   if (desired.some((slot) => checkSlot(scope, slot) !== undefined)) return false;
-  const resource = resourceOf(scope, api);
+  const resource = getApiResource(scope, api);
   // A resource that has been Ready is only absent while it is recreated.
-  if (resource === undefined) return scope.record.completed[api.of] === undefined;
-  const url = publicUrlOf(scope, api);
+  if (resource === undefined) return scope.checkpoint.completed[api.componentId] === undefined;
+  const url = selectPublicUrl(scope, api);
   if (urlInSpec(resource, api) !== url) return false;
   // The console URL is part of the configuration of the compute Pods, not of the catalog.
-  if (api.field === 'consoleEndpoint') return isReadyNow(resource);
-  const record = storedLedger(resource);
-  const run = catalogRun(resource);
-  return record !== undefined && run?.['public'] === url && (run === undefined || !isOvertaken(run));
+  if (api.field === 'consoleEndpoint') return isReadyAtCurrentGeneration(resource);
+  const checkpoint = readStatusCheckpoint(resource);
+  const catalogInputs = lastCatalogJobInputs(resource);
+  return (
+    checkpoint !== undefined &&
+    catalogInputs?.['public'] === url &&
+    (catalogInputs === undefined || !isJobRunInvalidated(catalogInputs))
+  );
 }
 
 /** Returns the inputs of the last successful Job that wrote the catalog entry of a resource. */
-function catalogRun(resource: KubeObject | undefined) {
-  const jobs = (resource && storedLedger(resource))?.jobs ?? {};
+function lastCatalogJobInputs(resource: KubeObject | undefined) {
+  const jobs = (resource && readStatusCheckpoint(resource))?.jobs ?? {};
   return jobs['endpoint-create'] ?? jobs['bootstrap'];
 }
 
 /** Returns why the desired object in a slot cannot serve requests, or undefined if it can. */
-function checkSlot(scope: Scope<Cloud>, slot: Slot): NotReady | undefined {
+function checkSlot(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): EndpointNotReady | undefined {
   const { method, api, live } = slot;
-  const desired = desiredIn(scope);
-  if (live === undefined || live.metadata.deletionTimestamp !== undefined || !isOwned(scope, slot))
-    return updatePending;
-  const [host = ''] = hostsOf(api.id, desired);
-  if (method.field !== 'service' && !method.hosts(live).includes(host)) return updatePending;
+  const desired = desiredPublicEndpoints(scope);
+  if (live === undefined || live.metadata.deletionTimestamp !== undefined || !isExposureSlotOwned(scope, slot))
+    return endpointUpdatePending;
+  const [host = ''] = apiHostnames(api.id, desired);
+  if (method.field !== 'service' && !method.hosts(live).includes(host)) return endpointUpdatePending;
   return method.check(live, desired) ?? checkCertificate(scope, slot) ?? checkPlainPort(scope, slot);
 }
 
-function checkCertificate(scope: Scope<Cloud>, slot: Slot): NotReady | undefined {
+function checkCertificate(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): EndpointNotReady | undefined {
   const name = requiredSecret(scope, slot);
   if (name === undefined) return undefined;
-  if (tlsSecretOf(slot.live) !== name) return updatePending;
+  if (getIngressTlsSecretName(slot.live) !== name) return endpointUpdatePending;
   if (scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) !== undefined) return undefined;
   const message =
     `Secret/${name}, which must contain the TLS certificate of the Ingress, does not exist. Create the Secret, or set ` +
@@ -149,57 +167,72 @@ function checkCertificate(scope: Scope<Cloud>, slot: Slot): NotReady | undefined
 }
 
 /** An Ingress or a Service connects to the plaintext port, which is closed while only a Gateway exposes APIs with TLS. */
-function checkPlainPort(scope: Scope<Cloud>, { method, api }: Slot): NotReady | undefined {
-  const resource = resourceOf(scope, api);
-  if (method === gatewayMethod || resource === undefined) return undefined;
-  const mode = securedOf(resource).tls?.mode;
-  const isReopening = mode === 'Preferred' && !isReadyNow(resource) && slotsOf(scope, gatewayMethod, api).length > 0;
+function checkPlainPort(
+  scope: RenderContext<ControlPlaneTlsSpec>,
+  { method, api }: ExposureSlot,
+): EndpointNotReady | undefined {
+  const resource = getApiResource(scope, api);
+  if (method === gatewayExposureMethod || resource === undefined) return undefined;
+  const mode = getTlsSpec(resource).tls?.mode;
+  const isReopening =
+    mode === 'Preferred' &&
+    !isReadyAtCurrentGeneration(resource) &&
+    listExposureSlots(scope, gatewayExposureMethod, api).length > 0;
   if (mode !== 'Required' && !isReopening) return undefined;
   const message = `waiting for ${resource.kind}/${resource.metadata.name} to accept connections without TLS`;
   return { reason: 'BackendUnavailable', message };
 }
 
-function backendOf(scope: Scope<Cloud>, slot: Slot): Backend {
+function buildExposureBackend(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): ExposureBackend {
   const { method, api, live } = slot;
-  const resource = { kind: api.kind.declaration.kind, name: childName(scope, api.of) };
+  const resource = { kind: api.kind.declaration.kind, name: managedResourceName(scope, api.componentId) };
   // The object keeps serving the host and the scheme of a published URL until the catalog has moved.
   const published = publishedUrls(scope, api);
   const routed = live === undefined ? [] : method.hosts(live);
   const keptHosts = published.map(({ hostname }) => hostname).filter((host) => routed.includes(host));
-  const keptSecret = published.some(({ protocol }) => protocol === 'https:') ? tlsSecretOf(live) : undefined;
+  const keptSecret = published.some(({ protocol }) => protocol === 'https:')
+    ? getIngressTlsSecretName(live)
+    : undefined;
   return {
-    hosts: [...new Set([...hostsOf(api.id, desiredIn(scope)), ...keptHosts])],
+    hosts: [...new Set([...apiHostnames(api.id, desiredPublicEndpoints(scope)), ...keptHosts])],
     tlsSecret: desiredSecret(scope, api) ?? keptSecret,
-    service: childName(resource, api.workload),
+    service: managedResourceName(resource, api.workload),
     port: api.port,
-    backends: backendsOf(scope, api),
-    transfers: api.transfers,
-    selector: selectorFor(resource, api.workload),
+    backends: routeBackendWeights(scope, api),
+    hasLongRequests: api.hasLongRequests,
+    selector: selectorLabels(resource, api.workload),
   };
 }
 
 /** Returns the URLs that the catalog has or is about to have for an API. */
-function publishedUrls(scope: Scope<Cloud>, api: PublicApi): readonly URL[] {
-  const resource = resourceOf(scope, api);
-  const inCatalog = api.field === 'publicEndpoint' ? catalogRun(resource)?.['public'] : undefined;
+function publishedUrls(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): readonly URL[] {
+  const resource = getApiResource(scope, api);
+  const inCatalog = api.field === 'publicEndpoint' ? lastCatalogJobInputs(resource)?.['public'] : undefined;
   return [urlInSpec(resource, api), inCatalog].flatMap((url) => URL.parse(url ?? '') ?? []);
 }
 
-function desiredSecret(scope: Scope<Cloud>, api: PublicApi): string | undefined {
-  const { scheme, ingress } = desiredIn(scope);
-  return scheme === 'http' ? undefined : (ingress?.secretName ?? childName(scope, `${api.id}-tls`));
+function desiredSecret(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): string | undefined {
+  const { scheme, ingress } = desiredPublicEndpoints(scope);
+  return scheme === 'http' ? undefined : (ingress?.secretName ?? managedResourceName(scope, `${api.id}-tls`));
 }
 
 /** Returns the name of the TLS Secret that must exist before the object in a slot is ready. */
-function requiredSecret(scope: Scope<Cloud>, { method, api }: Slot): string | undefined {
-  const isRequired = method === ingressMethod && desiredIn(scope).ingress?.waitForCertificate !== false;
+function requiredSecret(scope: RenderContext<ControlPlaneTlsSpec>, { method, api }: ExposureSlot): string | undefined {
+  const isRequired =
+    method === ingressExposureMethod && desiredPublicEndpoints(scope).ingress?.waitForCertificate !== false;
   return isRequired ? desiredSecret(scope, api) : undefined;
 }
 
 /** Returns the public URL fields for the spec of the resource of a block. */
-export function endpointsOf(scope: Scope<Cloud>, apis: readonly PublicApi[], block: string): object {
-  const own = askedOf(apis, scope.cr.spec.endpoints?.public).filter(({ of }) => of === block);
-  const fields = own.map((api) => [api.field, publicUrlOf(scope, api)]);
+export function publicEndpointSpecFields(
+  scope: RenderContext<ControlPlaneTlsSpec>,
+  apis: readonly PublicApi[],
+  section: string,
+): object {
+  const sectionApis = filterExposedApis(apis, scope.cr.spec.endpoints?.public).filter(
+    ({ componentId }) => componentId === section,
+  );
+  const fields = sectionApis.map((api) => [api.field, selectPublicUrl(scope, api)]);
   return Object.fromEntries(fields.filter(([, url]) => url !== undefined));
 }
 
@@ -207,21 +240,21 @@ export function endpointsOf(scope: Scope<Cloud>, apis: readonly PublicApi[], blo
  * Returns the URL to publish for an API, such as `https://glance.cloud.example.org`. The published URL stays while any
  * enabled method has it, so adding a method does not move clients. It also stays until the new endpoint is ready.
  */
-function publicUrlOf(scope: Scope<Cloud>, api: PublicApi): string | undefined {
-  const slots = allSlotsOf(scope, api).filter(({ isDesired }) => isDesired);
+function selectPublicUrl(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): string | undefined {
+  const slots = listAllExposureSlots(scope, api).filter(({ isDesired }) => isDesired);
   const [preferred] = slots;
   if (preferred === undefined) return undefined;
-  const published = urlInSpec(resourceOf(scope, api), api);
-  const urlIfReady = (slot: Slot) => (checkSlot(scope, slot) === undefined ? urlOf(scope, slot) : undefined);
-  if (published !== undefined && slots.some((slot) => urlOf(scope, slot) === published)) return published;
+  const published = urlInSpec(getApiResource(scope, api), api);
+  const urlIfReady = (slot: ExposureSlot) => (checkSlot(scope, slot) === undefined ? slotUrl(scope, slot) : undefined);
+  if (published !== undefined && slots.some((slot) => slotUrl(scope, slot) === published)) return published;
   return urlIfReady(preferred) ?? published;
 }
 
-function urlOf(scope: Scope<Cloud>, { method, api, live }: Slot): string | undefined {
-  const desired = desiredIn(scope);
+function slotUrl(scope: RenderContext<ControlPlaneTlsSpec>, { method, api, live }: ExposureSlot): string | undefined {
+  const desired = desiredPublicEndpoints(scope);
   const isService = method.field === 'service';
-  const external = isService && live !== undefined ? externalAddressOf(live) : {};
-  const host = hostsOf(api.id, desired)[0] ?? external.address;
+  const external = isService && live !== undefined ? getServiceExternalAddress(live) : {};
+  const host = apiHostnames(api.id, desired)[0] ?? external.address;
   if (host === undefined) return undefined;
   const url = new URL(`${desired.scheme ?? (isService ? 'http' : 'https')}://${host}`);
   url.port = String(external.port ?? desired.port ?? '');
@@ -229,16 +262,19 @@ function urlOf(scope: Scope<Cloud>, { method, api, live }: Slot): string | undef
 }
 
 /** The first host is the one that is published. */
-function hostsOf(id: string, { hosts, domains = [] }: PublicEndpoints): readonly string[] {
+function apiHostnames(id: string, { hosts, domains = [] }: PublicEndpointsSpec): readonly string[] {
   return [...new Set([...(hosts?.[id] ?? []), ...domains.map((domain) => `${id}.${domain}`)])];
 }
 
-function desiredIn(scope: Scope<Cloud>): PublicEndpoints {
+function desiredPublicEndpoints(scope: RenderContext<ControlPlaneTlsSpec>): PublicEndpointsSpec {
   return scope.cr.spec.endpoints?.public ?? {};
 }
 
-function resourceOf(scope: Scope<Cloud>, { kind, of }: PublicApi): KubeObject | undefined {
-  return scope.lookup.get(kind.type, { namespace: scope.namespace, name: childName(scope, of) });
+function getApiResource(
+  scope: RenderContext<ControlPlaneTlsSpec>,
+  { kind, componentId }: PublicApi,
+): KubeObject | undefined {
+  return scope.lookup.get(kind.type, { namespace: scope.namespace, name: managedResourceName(scope, componentId) });
 }
 
 function urlInSpec(resource: KubeObject | undefined, { field }: PublicApi): string | undefined {

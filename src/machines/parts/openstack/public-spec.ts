@@ -1,11 +1,11 @@
 import { z } from 'zod';
-import type { Kind } from '../../engine/kind.ts';
-import { annotations, objectName, refusedUnless, text } from '../spec.ts';
-import { vncPort } from './consoles.ts';
+import type { KindDefinition } from '../../engine/kind.ts';
+import { annotationsField, objectNameField, celValidations, patternStringField } from '../spec.ts';
+import { noVncProxyPort } from './consoles.ts';
 
 /** `endpoints.public`: how users reach the APIs from outside of the cluster. */
 
-const host = text(
+const host = patternStringField(
   190,
   /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/,
   'each domain and host must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org',
@@ -13,11 +13,11 @@ const host = text(
 const hosts = z.array(host).min(1).max(4);
 
 const gateway = z.strictObject({
-  name: objectName('a Gateway').describe('Name of the Gateway.'),
-  namespace: objectName('a namespace')
+  name: objectNameField('a Gateway').describe('Name of the Gateway.'),
+  namespace: objectNameField('a namespace')
     .optional()
     .describe('Namespace of the Gateway. Defaults to the namespace of the control plane.'),
-  sectionName: objectName('a listener', 253)
+  sectionName: objectNameField('a listener', 253)
     .optional()
     .describe('Name of the Gateway listener to attach the routes to. Defaults to all compatible listeners.'),
   backendTLS: z
@@ -33,11 +33,13 @@ const issuerAnnotations = ['cert-manager.io/cluster-issuer', 'cert-manager.io/is
 
 const ingress = z
   .strictObject({
-    className: objectName('an IngressClass', 253)
+    className: objectNameField('an IngressClass', 253)
       .optional()
       .describe("Name of the IngressClass. Defaults to the cluster's default IngressClass."),
-    annotations: annotations.describe('Annotations for each Ingress, such as one that removes the upload size limit.'),
-    secretName: objectName('a Secret', 253)
+    annotations: annotationsField.describe(
+      'Annotations for each Ingress, such as one that removes the upload size limit.',
+    ),
+    secretName: objectNameField('a Secret', 253)
       .optional()
       .describe(
         'Name of a TLS Secret whose certificate covers the hostnames of all APIs. By default, each API uses a separate Secret, such as cloud-keystone-tls.',
@@ -56,7 +58,7 @@ const ingress = z
       ),
   })
   .meta(
-    refusedUnless({
+    celValidations({
       rule: `!has(self.secretName) || !has(self.annotations) || !(${issuerAnnotations.map((name) => `'${name}' in self.annotations`).join(' || ')})`,
       message:
         'secretName must not be combined with a cert-manager annotation, because the certificate would cover only one API. Remove secretName, or remove the annotation and create a Certificate for all hosts',
@@ -67,15 +69,17 @@ const service = z.strictObject({
   type: z
     .enum(['LoadBalancer', 'NodePort'])
     .describe('Type of the Services that expose the APIs: LoadBalancer or NodePort.'),
-  annotations: annotations.describe('Annotations for each Service, such as settings for the load balancer controller.'),
+  annotations: annotationsField.describe(
+    'Annotations for each Service, such as settings for the load balancer controller.',
+  ),
   apiAnnotations: z
-    .record(z.string().max(16), annotations.unwrap().meta(annotations.meta() ?? {}))
+    .record(z.string().max(16), annotationsField.unwrap().meta(annotationsField.meta() ?? {}))
     .optional()
     .meta({ maxProperties: 16 })
     .describe(
       'Annotations for the Services of individual APIs, keyed by API name, such as keystone. Use this field to set the IP address or DNS name of one API. These annotations override those in the `annotations` field, which applies to all Services.',
     ),
-  loadBalancerClass: objectName('a class', 253)
+  loadBalancerClass: objectNameField('a class', 253)
     .optional()
     .describe(
       'Load balancer class of the Services. Set it if the cluster has more than one load balancer implementation.',
@@ -83,16 +87,16 @@ const service = z.strictObject({
 });
 
 /** The fields that each enable an exposure method. */
-export const exposureFields = ['gateway', 'ingress', 'service'] as const;
+export const exposureMethodFields = ['gateway', 'ingress', 'service'] as const;
 
 const routesByHost = '(has(self.gateway) || has(self.ingress))';
 const hasLoadBalancer = "(has(self.service) && self.service.type == 'LoadBalancer')";
 
 /** `names`: those of the APIs, each the name of its block and of its host below a domain. */
-export function publicEndpoints(names: readonly string[]) {
-  const all = `[${names.map((name) => `'${name}'`).join(', ')}]`;
-  const withConsole = `[${[...names, consoleId].map((name) => `'${name}'`).join(', ')}]`;
-  const isUnique = `self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ${withConsole}.all(b, a == b || h != b + '.' + d)))))`;
+export function publicEndpointsSchema(apiNames: readonly string[]) {
+  const apiNameList = `[${apiNames.map((name) => `'${name}'`).join(', ')}]`;
+  const apiAndConsoleNameList = `[${[...apiNames, consoleId].map((name) => `'${name}'`).join(', ')}]`;
+  const isUnique = `self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ${apiAndConsoleNameList}.all(b, a == b || h != b + '.' + d)))))`;
   return z
     .strictObject({
       domains: hosts
@@ -103,7 +107,7 @@ export function publicEndpoints(names: readonly string[]) {
       hosts: z
         .record(z.string().max(16), hosts)
         .optional()
-        .meta({ maxProperties: names.length + 1 })
+        .meta({ maxProperties: apiNames.length + 1 })
         .describe(
           'Hostnames for individual APIs, keyed by API name, such as keystone. These hostnames take precedence over the hostnames that are derived from the `domains` field.',
         ),
@@ -134,9 +138,9 @@ export function publicEndpoints(names: readonly string[]) {
       service: service.optional().describe('Exposes each API through a LoadBalancer or NodePort Service.'),
     })
     .meta(
-      refusedUnless(
+      celValidations(
         {
-          rule: exposureFields.map((field) => `has(self.${field})`).join(' || '),
+          rule: exposureMethodFields.map((field) => `has(self.${field})`).join(' || '),
           message: 'at least one of gateway, ingress and service must be set',
         },
         {
@@ -149,15 +153,15 @@ export function publicEndpoints(names: readonly string[]) {
           message: 'port must not be set with service.type NodePort, because Kubernetes allocates the node ports',
         },
         {
-          rule: `!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ${withConsole})`,
-          message: `the keys of service.apiAnnotations must be among ${[...names, consoleId].join(', ')}`,
+          rule: `!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ${apiAndConsoleNameList})`,
+          message: `the keys of service.apiAnnotations must be among ${[...apiNames, consoleId].join(', ')}`,
         },
         {
-          rule: `!has(self.hosts) || self.hosts.all(name, name in ${all} || name == '${consoleId}')`,
-          message: `the keys of hosts must be among ${[...names, consoleId].join(', ')}`,
+          rule: `!has(self.hosts) || self.hosts.all(name, name in ${apiNameList} || name == '${consoleId}')`,
+          message: `the keys of hosts must be among ${[...apiNames, consoleId].join(', ')}`,
         },
         {
-          rule: `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && ${all}.all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || '${consoleId}' in self.hosts))`,
+          rule: `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && ${apiNameList}.all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || '${consoleId}' in self.hosts))`,
           message: 'each API must have a hostname. Set domains, or list every API in hosts',
         },
         {
@@ -177,20 +181,20 @@ export function publicEndpoints(names: readonly string[]) {
     );
 }
 
-export type PublicEndpoints = z.output<ReturnType<typeof publicEndpoints>>;
+export type PublicEndpointsSpec = z.output<ReturnType<typeof publicEndpointsSchema>>;
 
 /** What users are led to. */
 export interface PublicApi {
   /** Its host below a domain, and what leads there is called so behind the name of the cloud. */
   readonly id: string;
-  readonly kind: Kind;
+  readonly kind: KindDefinition;
   /** What its resource is called behind the name of the cloud. */
-  readonly of: string;
+  readonly componentId: string;
   /** The workload that answers, behind a Service with the same suffix. */
   readonly workload: string;
   readonly port: number;
   /** Requests take as long as they take. */
-  readonly transfers: boolean;
+  readonly hasLongRequests: boolean;
   /** Where the resource is told its URL. */
   readonly field: 'publicEndpoint' | 'consoleEndpoint';
 }
@@ -198,24 +202,29 @@ export interface PublicApi {
 const consoleId = 'novnc';
 
 /** The API of each of these services, by their blocks, and Nova's consoles. */
-export function publicApis(services: Readonly<Record<string, Kind>> & { readonly nova: Kind }): readonly PublicApi[] {
+export function listPublicApis(
+  services: Readonly<Record<string, KindDefinition>> & { readonly nova: KindDefinition },
+): readonly PublicApi[] {
   const apis = Object.entries(services).map(([id, kind]): PublicApi => {
-    const { scales: workload = '', api } = kind.plan;
+    const { scaleTarget: workload = '', api } = kind.plan;
     return {
       id,
       kind,
-      of: id,
+      componentId: id,
       workload,
       port: api?.port ?? 0,
-      transfers: api?.transfers === true,
+      hasLongRequests: api?.hasLongTransfers === true,
       field: 'publicEndpoint',
     };
   });
-  const proxy = { kind: services.nova, of: 'nova', workload: 'novncproxy', port: vncPort };
-  return [...apis, { id: consoleId, ...proxy, transfers: true, field: 'consoleEndpoint' }];
+  const proxy = { kind: services.nova, componentId: 'nova', workload: 'novncproxy', port: noVncProxyPort };
+  return [...apis, { id: consoleId, ...proxy, hasLongRequests: true, field: 'consoleEndpoint' }];
 }
 
 /** Those of them that are asked for. */
-export function askedOf(apis: readonly PublicApi[], wanted: PublicEndpoints | undefined): readonly PublicApi[] {
-  return wanted === undefined ? [] : apis.filter(({ id }) => id !== consoleId || wanted.consoles === true);
+export function filterExposedApis(
+  apis: readonly PublicApi[],
+  desired: PublicEndpointsSpec | undefined,
+): readonly PublicApi[] {
+  return desired === undefined ? [] : apis.filter(({ id }) => id !== consoleId || desired.consoles === true);
 }

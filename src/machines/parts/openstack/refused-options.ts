@@ -1,7 +1,7 @@
 /** Options of OpenStack's services of one meaning, which `extraConfig` may not set. */
-interface Refused {
+interface ForbiddenOptionGroup {
   /** Ends the sentence "option auth_url in section [keystone_authtoken] of nova.conf …". */
-  readonly says: string;
+  readonly messageSuffix: string;
   /** As the services name them today and did once; with its section where the name alone says too little. */
   readonly options: string;
 }
@@ -14,9 +14,10 @@ interface Refused {
  * After `nova:` or `neutron,nova:` come options that these services alone read; those before are refused to all, also
  * where a service lists none of the name: libraries read some that are listed nowhere.
  */
-export const refusedOptions = {
+export const forbiddenConfigOptions = {
   credential: {
-    says: 'must not be set, because it is a credential that every reader of this resource could see. Remove the option, and use a spec field that references a Secret',
+    messageSuffix:
+      'must not be set, because it is a credential that every reader of this resource could see. Remove the option, and use a spec field that references a Secret',
     options: `
       access_key access_secret access_token admin_token application_credential_secret asyncio_connection
       asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string
@@ -33,7 +34,8 @@ export const refusedOptions = {
       glance,nova,barbican: approle_role_id approle_secret_id fixed_key root_token_id`,
   },
   destination: {
-    says: 'must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead',
+    messageSuffix:
+      'must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead',
     options: `
       access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint
       endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint
@@ -52,7 +54,8 @@ export const refusedOptions = {
       glance,nova,barbican: auth_endpoint barbican_endpoint vault_url verify_ssl`,
   },
   access: {
-    says: 'must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead',
+    messageSuffix:
+      'must not be set, because it controls authentication or authorization. Remove the option, and assign roles in Keystone instead',
     options: `
       delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs
       policy_file service_token_roles service_token_roles_required keystone_authtoken/service_type
@@ -68,7 +71,8 @@ export const refusedOptions = {
       placement,neutron,nova: auth_strategy`,
   },
   code: {
-    says: 'must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead',
+    messageSuffix:
+      'must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead',
     options: `
       api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group
       helper_command log_config log_config_append proxies user
@@ -85,18 +89,21 @@ export const refusedOptions = {
       glance,nova,barbican: api_class key_manager/backend`,
   },
   node: {
-    says: 'must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes',
+    messageSuffix:
+      'must not be set, because it gives instances access to host devices or changes the node for all workloads. Remove the option, and ask the node administrator to configure the nodes',
     options: `
       nova: cpu_power_management cpu_power_management_strategy device_spec images_volume_group inject_partition
         passthrough_whitelist pci_passthrough_whitelist pmem_namespaces rng_dev_path`,
   },
   log: {
-    says: 'must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option',
+    messageSuffix:
+      'must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option',
     options: `
       logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix`,
   },
   wiring: {
-    says: 'must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists',
+    messageSuffix:
+      'must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists',
     options: `
       auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path
       memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue
@@ -114,14 +121,14 @@ export const refusedOptions = {
       placement,nova: tempdir
       placement,neutron,nova: state_path`,
   },
-} as const satisfies Readonly<Record<string, Refused>>;
+} as const satisfies Readonly<Record<string, ForbiddenOptionGroup>>;
 
 /** Code of the service itself under its short name, such as `trunk`; any code there is under its path. */
-export const namedCode = `
+export const pluginNameOptions = `
   neutron: external_dns_driver firewall_driver interface_driver ipam_driver service_plugins`;
 
 /** Options that may stand in a file several times, each time with another value, and are not refused. */
-export const manifold = `
+export const multiValuedOptions = `
   oslo_messaging_notifications/driver
   keystone: notification_opt_out
   glance: vmware_datastores
@@ -130,10 +137,10 @@ export const manifold = `
   neutron,nova: forward_bridge_interface`;
 
 /** The options of such a text that are read from a file, whose name begins with that of its service. */
-export function namesIn(file: string, text: string): readonly string[] {
+export function optionNamesForFile(file: string, optionList: string): readonly string[] {
   const [service = ''] = file.split(/[-.]/);
-  return text.split(/\s(?=[a-z,]+:)/).flatMap((group) => {
-    const [names = '', readers = service] = group.split(':').reverse();
-    return readers.split(',').includes(service) ? (names.match(/\S+/g) ?? []) : [];
+  return optionList.split(/\s(?=[a-z,]+:)/).flatMap((group) => {
+    const [names = '', services = service] = group.split(':').reverse();
+    return services.split(',').includes(service) ? (names.match(/\S+/g) ?? []) : [];
   });
 }

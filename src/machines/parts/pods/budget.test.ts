@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { scopeWith } from '../../../../test/support/scope.ts';
-import { budget } from './budget.ts';
+import { createRenderContext } from '../../../../test/support/scope.ts';
+import { podDisruptionBudget } from './budget.ts';
 
-const child = budget<{ replicas: number }>({ of: 'api', replicas: ({ replicas }) => replicas });
+const resource = podDisruptionBudget<{ replicas: number }>({ workloadId: 'api', replicas: ({ replicas }) => replicas });
 
 it('a service that runs does not go back for a budget that it never had', () => {
-  const found = child.look(scopeWith({ spec: { replicas: 2 } }));
-  expect(found).toMatchObject({ is: 'ready', settled: true, due: { verb: 'create' } });
-  expect(child.look(scopeWith({ spec: { replicas: 1 } }))).toMatchObject({ reason: 'NotNeeded' });
+  const observation = resource.observe(createRenderContext({ spec: { replicas: 2 } }));
+  expect(observation).toMatchObject({ health: 'ready', completed: true, action: { verb: 'create' } });
+  expect(resource.observe(createRenderContext({ spec: { replicas: 1 } }))).toMatchObject({ reason: 'NotNeeded' });
 });

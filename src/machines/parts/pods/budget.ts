@@ -1,38 +1,38 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { Child } from '../../engine/child.ts';
-import { objectFor, selectorFor } from '../../engine/ownership.ts';
-import { applied } from '../applied.ts';
-import { besides, optional } from '../optional.ts';
+import type { ManagedResource } from '../../engine/child.ts';
+import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
+import { serverSideAppliedResource } from '../applied.ts';
+import { nonBlockingResource, optionalResource } from '../optional.ts';
 
 /**
  * Of several Pods of a workload without data, one at a time may be evicted, and one that does not work always; of a single
  * one there is none: it would only keep a node from being drained. The budget is non-blocking: the resource stays
  * Ready while it is absent.
  */
-export function budget<Spec>(part: {
+export function podDisruptionBudget<Spec>(options: {
   /** The id of the workload. */
-  readonly of: string;
+  readonly workloadId: string;
   readonly replicas: (spec: Spec) => number;
   /** They hold what the others need: one that does not work is not to go while another is away. */
-  readonly areMembers?: true;
-}): Child<Spec> {
-  const child = applied<Spec>({
-    id: `${part.of}-budget`,
-    suffix: part.of,
+  readonly isQuorumCluster?: true;
+}): ManagedResource<Spec> {
+  const resource = serverSideAppliedResource<Spec>({
+    id: `${options.workloadId}-budget`,
+    suffix: options.workloadId,
     type: Builtin.PodDisruptionBudget,
-    want: (scope, self) => ({
+    desired: (scope, self) => ({
       object: {
-        ...objectFor(scope, self, part.of),
+        ...buildManagedObject(scope, self, options.workloadId),
         spec: {
           maxUnavailable: 1,
-          unhealthyPodEvictionPolicy: part.areMembers === true ? 'IfHealthyBudget' : 'AlwaysAllow',
-          selector: { matchLabels: selectorFor(scope, part.of) },
+          unhealthyPodEvictionPolicy: options.isQuorumCluster === true ? 'IfHealthyBudget' : 'AlwaysAllow',
+          selector: { matchLabels: selectorLabels(scope, options.workloadId) },
         },
       },
     }),
   });
-  return optional(besides(child), (scope) =>
-    part.replicas(scope.cr.spec) > 1
+  return optionalResource(nonBlockingResource(resource), (scope) =>
+    options.replicas(scope.cr.spec) > 1
       ? undefined
       : { reason: 'NotNeeded', message: 'A PodDisruptionBudget is not needed for fewer than two replicas' },
   );

@@ -1,10 +1,10 @@
 import type { KubeObject } from '../../../kube/object.ts';
-import { ForeignLabel } from '../../engine/annotations.ts';
-import { isLeaving, isReady } from './pods.ts';
-import { daemonSetState, type NodeCounts, type Rollout } from './rollout.ts';
+import { KubernetesLabel } from '../../engine/annotations.ts';
+import { isPodTerminating, isPodReady } from './pods.ts';
+import { daemonSetRolloutStatus, type DaemonSetCounts, type RolloutStatus } from './rollout.ts';
 
 /** The Pods of one DaemonSet, split by the state of their nodes. */
-export interface DaemonPods {
+export interface DaemonSetPods {
   readonly reachable: readonly KubeObject[];
   readonly unreachable: readonly KubeObject[];
   /** Sorted node names. */
@@ -14,48 +14,48 @@ export interface DaemonPods {
 }
 
 /** Returns the progress of a DaemonSet's rollout on its reachable nodes. */
-export function daemonRollout(live: KubeObject, pods: DaemonPods): Rollout {
+export function rollingDaemonSetStatus(live: KubeObject, pods: DaemonSetPods): RolloutStatus {
   const { reachable, unreachable, unreachableNodes, total } = pods;
-  const status = (live['status'] ?? {}) as NodeCounts;
+  const status = (live['status'] ?? {}) as DaemonSetCounts;
   const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
-  if (unreachable.length === 0 || !isObserved) return { ...daemonSetState(live), pods: reachable };
+  if (unreachable.length === 0 || !isObserved) return { ...daemonSetRolloutStatus(live), pods: reachable };
 
   const { desiredNumberScheduled = 0, updatedNumberScheduled = 0, numberAvailable = 0 } = status;
   // The controller deletes an outdated Pod as soon as it is unavailable. On a lost node, that Pod stays terminating.
-  const running = [...reachable, ...unreachable].filter((pod) => !isLeaving(pod));
-  const revisions = new Set(running.map(({ metadata }) => metadata.labels?.[ForeignLabel.revision]));
+  const running = [...reachable, ...unreachable].filter((pod) => !isPodTerminating(pod));
+  const revisions = new Set(running.map(({ metadata }) => metadata.labels?.[KubernetesLabel.revision]));
   const rolling =
-    revisions.size > 1 || updatedNumberScheduled + unreachable.filter(isLeaving).length < desiredNumberScheduled;
-  const ready = Math.min(numberAvailable, reachable.filter(isReady).length);
-  const complete = !rolling && reachable.every(isReady) && ready + unreachable.length >= desiredNumberScheduled;
+    revisions.size > 1 || updatedNumberScheduled + unreachable.filter(isPodTerminating).length < desiredNumberScheduled;
+  const ready = Math.min(numberAvailable, reachable.filter(isPodReady).length);
+  const complete = !rolling && reachable.every(isPodReady) && ready + unreachable.length >= desiredNumberScheduled;
   const count = rolling ? Math.min(ready, updatedNumberScheduled) : ready;
   return {
     complete,
     rolling,
-    message: `${count} of ${total} nodes ready; ${describeUnreachable(unreachableNodes)}`,
+    message: `${count} of ${total} nodes ready; ${describeUnreachableNodes(unreachableNodes)}`,
     pods: reachable,
-    ...(rolling && hasTooManyUnreachable(pods) ? { failed: tooManyUnreachable } : {}),
+    ...(rolling && hasTooManyUnreachableNodes(pods) ? { failed: tooManyUnreachable } : {}),
   };
 }
 
 /** Returns the state of a DaemonSet with the `OnDelete` strategy. It is complete when its Pods are ready, even outdated ones. */
-export function onDeleteRollout(
+export function onDeleteDaemonSetStatus(
   live: KubeObject,
-  { reachable, unreachable, unreachableNodes, total }: DaemonPods,
-): Rollout {
-  const status = (live['status'] ?? {}) as NodeCounts;
+  { reachable, unreachable, unreachableNodes, total }: DaemonSetPods,
+): RolloutStatus {
+  const status = (live['status'] ?? {}) as DaemonSetCounts;
   const { observedGeneration = 0, desiredNumberScheduled = 0, updatedNumberScheduled = 0 } = status;
   if (observedGeneration < (live.metadata.generation ?? 0) || total === 0)
-    return { ...daemonSetState(live), pods: reachable };
+    return { ...daemonSetRolloutStatus(live), pods: reachable };
 
-  const ready = reachable.filter((pod) => isReady(pod) && !isLeaving(pod)).length;
+  const ready = reachable.filter((pod) => isPodReady(pod) && !isPodTerminating(pod)).length;
   const outdated = desiredNumberScheduled - updatedNumberScheduled;
   const clauses = [
     `${ready} of ${total} nodes ready`,
     ...(outdated > 0
       ? [`outdated Pods: ${outdated} (the update strategy is OnDelete, so each Pod is updated only when you delete it)`]
       : []),
-    ...(unreachable.length > 0 ? [describeUnreachable(unreachableNodes)] : []),
+    ...(unreachable.length > 0 ? [describeUnreachableNodes(unreachableNodes)] : []),
   ];
   return {
     complete: ready + unreachableNodes.length >= total,
@@ -72,19 +72,19 @@ const tooManyUnreachable = {
 };
 
 /** The change itself may be what disconnects the nodes, for example an Open vSwitch update. It must not reach them all. */
-export function hasTooManyUnreachable({ unreachableNodes: { length }, total }: DaemonPods): boolean {
+export function hasTooManyUnreachableNodes({ unreachableNodes: { length }, total }: DaemonSetPods): boolean {
   return length > 1 && length * 2 > total;
 }
 
 /** Returns a clause such as `Node/a, Node/b are unreachable`. */
-export function describeUnreachable(nodes: readonly string[]): string {
-  return `${listNodes(nodes)} ${nodes.length === 1 ? 'is' : 'are'} unreachable`;
+export function describeUnreachableNodes(nodes: readonly string[]): string {
+  return `${formatNodeList(nodes)} ${nodes.length === 1 ? 'is' : 'are'} unreachable`;
 }
 
 const MAX_NAMED_NODES = 5;
 
 /** Formats node names for a message: `Node/a, Node/b and 7 more`. */
-export function listNodes(nodes: readonly string[]): string {
+export function formatNodeList(nodes: readonly string[]): string {
   const named = nodes.slice(0, MAX_NAMED_NODES).map((name) => `Node/${name}`);
   const more = nodes.length - named.length;
   return `${named.join(', ')}${more === 0 ? '' : ` and ${more} more`}`;

@@ -1,10 +1,15 @@
 import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import type { Child, Finding } from '../../engine/child.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { daemonRollout, hasTooManyUnreachable, onDeleteRollout, type DaemonPods } from './daemon-rollout.ts';
-import { isReady, isUnheard, notReady, podsOf, troubleIn } from './pods.ts';
-import { workload, type WorkloadPart } from './workload.ts';
+import type { ManagedResource, Observation } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import {
+  rollingDaemonSetStatus,
+  hasTooManyUnreachableNodes,
+  onDeleteDaemonSetStatus,
+  type DaemonSetPods,
+} from './daemon-rollout.ts';
+import { isPodReady, isNodeUnreachable, findUnreadyPod, listComponentPods, findPodFailure } from './pods.ts';
+import { workloadResource, type WorkloadOptions } from './workload.ts';
 
 /** The fields of a custom resource that apply to all of its DaemonSets. */
 interface DaemonSpec {
@@ -12,7 +17,7 @@ interface DaemonSpec {
   readonly networkPolicy?: object | undefined;
 }
 
-interface DaemonSetPart<Spec> extends WorkloadPart<Spec> {
+interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec> {
   /** Set if the Pods never connect to the control plane, so that a NetworkPolicy cannot affect them. */
   readonly isNodeLocal?: true;
   /** With `OnDelete`, outdated Pods run until a user deletes them. Defaults to `RollingUpdate`. */
@@ -25,31 +30,40 @@ interface DaemonSetPart<Spec> extends WorkloadPart<Spec> {
  * The DaemonSet controller counts a Pod on an unreachable node against `maxUnavailable`, so the operator adds one to
  * that budget for each such node. The controller replaces the Pod when the node returns.
  */
-export function daemonSet<Spec>(part: DaemonSetPart<Spec>): Child<Spec> {
-  const isOnDelete = (scope: Scope<Spec>): boolean => part.updateStrategy?.(scope.cr.spec) === 'OnDelete';
-  const child = workload(
-    { ...part, pod: (scope) => withLostNodeTolerations(part.pod(scope)) },
+export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): ManagedResource<Spec> {
+  const isOnDelete = (scope: RenderContext<Spec>): boolean => options.updateStrategy?.(scope.cr.spec) === 'OnDelete';
+  const resource = workloadResource(
+    { ...options, pod: (scope) => withLostNodeTolerations(options.pod(scope)) },
     Builtin.DaemonSet,
-    (live, _, scope) => (isOnDelete(scope) ? onDeleteRollout : daemonRollout)(live, daemonPodsOf(scope, part.id, live)),
+    (live, _, scope) =>
+      (isOnDelete(scope) ? onDeleteDaemonSetStatus : rollingDaemonSetStatus)(
+        live,
+        getDaemonSetPods(scope, options.id, live),
+      ),
     (scope) => {
       if (isOnDelete(scope)) return { updateStrategy: { type: 'OnDelete' } };
-      const name = childName(scope, part.suffix ?? part.id);
+      const name = managedResourceName(scope, options.suffix ?? options.id);
       const live = scope.lookup.get(Builtin.DaemonSet, { namespace: scope.namespace, name });
-      const maxUnavailable = rolloutBudget(scope.cr.spec as DaemonSpec, daemonPodsOf(scope, part.id, live));
+      const maxUnavailable = rolloutBudget(scope.cr.spec as DaemonSpec, getDaemonSetPods(scope, options.id, live));
       return { updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable, maxSurge: 0 } } };
     },
   );
   return {
-    ...child,
-    look: (scope) => withNodeDiagnosis(scope, part, child.look(scope)),
-    foreign: (scope) => suspectNodes(podsOf(scope, part.id)).map((name) => ({ type: Builtin.Node, ref: { name } })),
+    ...resource,
+    observe: (scope) => withNodeDiagnosis(scope, options, resource.observe(scope)),
+    watches: (scope) =>
+      suspectNodes(listComponentPods(scope, options.id)).map((name) => ({ type: Builtin.Node, ref: { name } })),
   };
 }
 
 /** Returns the Pods of a component, split by the state of their nodes. `live` is their DaemonSet, if it exists. */
-export function daemonPodsOf<Spec>(scope: Scope<Spec>, component: string, live: KubeObject | undefined): DaemonPods {
-  const pods = podsOf(scope, component);
-  const unreachable = pods.filter((pod) => isNodeUnreachable(scope, pod));
+export function getDaemonSetPods<Spec>(
+  scope: RenderContext<Spec>,
+  component: string,
+  live: KubeObject | undefined,
+): DaemonSetPods {
+  const pods = listComponentPods(scope, component);
+  const unreachable = pods.filter((pod) => isPodNodeDown(scope, pod));
   const reachable = pods.filter((pod) => !unreachable.includes(pod));
   const { desiredNumberScheduled = 0 } = (live?.['status'] ?? {}) as { desiredNumberScheduled?: number };
   // The DaemonSet does not count a node that has an untolerated NoSchedule taint, although its Pod stays.
@@ -68,10 +82,10 @@ export function nodeNamesOf(pods: readonly KubeObject[]): string[] {
 }
 
 /** Returns true if the Pod's status, or its Node if the operator watches it, shows that the node is down. */
-export function isNodeUnreachable<Spec>({ lookup }: Scope<Spec>, pod: KubeObject): boolean {
-  if (isUnheard(pod)) return true;
+export function isPodNodeDown<Spec>({ lookup }: RenderContext<Spec>, pod: KubeObject): boolean {
+  if (isNodeUnreachable(pod)) return true;
   const name = pod['nodeName'];
-  if (typeof name !== 'string' || isReady(pod)) return false;
+  if (typeof name !== 'string' || isPodReady(pod)) return false;
   const status = lookup.get(Builtin.Node, { name })?.['status'] as NodeStatus | undefined;
   return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status !== 'True') === true;
 }
@@ -88,7 +102,7 @@ const MAX_WATCHED_NODES = 16;
  * only the Node shows the difference between a failing container and a lost node.
  */
 function suspectNodes(pods: readonly KubeObject[]): string[] {
-  return nodeNamesOf(pods.filter((pod) => !isReady(pod) && !isUnheard(pod))).slice(0, MAX_WATCHED_NODES);
+  return nodeNamesOf(pods.filter((pod) => !isPodReady(pod) && !isNodeUnreachable(pod))).slice(0, MAX_WATCHED_NODES);
 }
 
 /** Without these tolerations, a lost node drops out of `desiredNumberScheduled`, and a deleted Pod is not recreated. */
@@ -101,9 +115,9 @@ function withLostNodeTolerations(pod: V1PodSpec): V1PodSpec {
   return { ...pod, tolerations: [...(pod.tolerations ?? []), ...tolerations] };
 }
 
-function rolloutBudget({ nodeRollout }: DaemonSpec, pods: DaemonPods): number | string {
+function rolloutBudget({ nodeRollout }: DaemonSpec, pods: DaemonSetPods): number | string {
   const configured = String(nodeRollout?.maxUnavailable ?? 1);
-  const skipped = hasTooManyUnreachable(pods) ? 0 : pods.unreachableNodes.length;
+  const skipped = hasTooManyUnreachableNodes(pods) ? 0 : pods.unreachableNodes.length;
   if (!configured.endsWith('%')) return Number(configured) + skipped;
   // Kubernetes also rounds a percentage up.
   return skipped === 0 ? configured : Math.ceil((pods.total * Number.parseInt(configured)) / 100) + skipped;
@@ -116,15 +130,21 @@ const NETWORK_POLICY_HINT =
   'a NetworkPolicy may be blocking connections from the Pods on the nodes to the control plane. Check that spec.networkPolicy.nodeCIDRs includes the node addresses. On Cilium, also set policyCIDRMatchMode=nodes';
 
 /** Adds the causes and remedies that apply only to Pods on the host network of a fixed node. */
-function withNodeDiagnosis<Spec>(scope: Scope<Spec>, part: DaemonSetPart<Spec>, found: Finding): Finding {
-  if (found.is !== 'progressing') return found;
-  if (found.reason === 'PodStuckTerminating') return { ...found, reason: 'NodePodStuckTerminating' };
-  const pods = podsOf(scope, part.id).filter((pod) => !isNodeUnreachable(scope, pod));
-  const hasPolicies = (scope.cr.spec as DaemonSpec).networkPolicy !== undefined && part.isNodeLocal !== true;
-  const isBinding = pods.some((pod) => pod['nodeName'] === undefined && troubleIn([pod]) === undefined);
+function withNodeDiagnosis<Spec>(
+  scope: RenderContext<Spec>,
+  options: DaemonSetOptions<Spec>,
+  observation: Observation,
+): Observation {
+  if (observation.health !== 'progressing') return observation;
+  if (observation.reason === 'PodStuckTerminating') return { ...observation, reason: 'NodePodStuckTerminating' };
+  const pods = listComponentPods(scope, options.id).filter((pod) => !isPodNodeDown(scope, pod));
+  const hasPolicies = (scope.cr.spec as DaemonSpec).networkPolicy !== undefined && options.isNodeLocal !== true;
+  const isBinding = pods.some((pod) => pod['nodeName'] === undefined && findPodFailure([pod]) === undefined);
   return {
-    ...found,
-    ...(hasPolicies && notReady(pods) !== undefined ? { message: `${found.message}; ${NETWORK_POLICY_HINT}` } : {}),
-    ...(isBinding ? { wakeAt: Math.min(found.wakeAt ?? Infinity, scope.now + BINDING_POLL_MS) } : {}),
+    ...observation,
+    ...(hasPolicies && findUnreadyPod(pods) !== undefined
+      ? { message: `${observation.message}; ${NETWORK_POLICY_HINT}` }
+      : {}),
+    ...(isBinding ? { requeueAt: Math.min(observation.requeueAt ?? Infinity, scope.now + BINDING_POLL_MS) } : {}),
   };
 }

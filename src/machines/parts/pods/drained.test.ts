@@ -1,10 +1,10 @@
 import type { V1DeploymentSpec } from '@kubernetes/client-node';
 import { expect, it } from 'vitest';
-import { isReady, testCloud } from '../../../../test/support/cloud.ts';
+import { isReady, createTestCluster } from '../../../../test/support/cloud.ts';
 import { Builtin } from '../../../kube/object.ts';
 
 it('drains the connections of API Pods without HA mode, but not the pooled connections of Memcached and HAProxy', async () => {
-  const cloud = await testCloud();
+  const cloud = await createTestCluster();
   const operator = await cloud.start();
   const mariadb = { galeraEnabled: true, replicas: 3, spread: 'Preferred' };
   await cloud.apply('MariaDB', 'galera', mariadb);
@@ -20,7 +20,7 @@ it('drains the connections of API Pods without HA mode, but not the pooled conne
     ['Barbican', 'barbican'],
   ] as const;
   expect(
-    await cloud.clock.until(() => resources.every(([kind, name]) => isReady(cloud.cr(kind, name))), 1_200_000),
+    await cloud.clock.advanceUntil(() => resources.every(([kind, name]) => isReady(cloud.cr(kind, name))), 1_200_000),
   ).toBe(true);
   const { items } = await cloud.admin.list(Builtin.Deployment);
   operator.kill();

@@ -1,5 +1,5 @@
 import type { V1ContainerPort, V1LifecycleHandler, V1PodSpec } from '@kubernetes/client-node';
-import { hasConnection } from './program.ts';
+import { tcpConnectionCheckCommand } from './program.ts';
 
 /** Time for every node to remove a terminating Pod from its Service endpoints. */
 const propagationSeconds = 5;
@@ -13,7 +13,7 @@ const drainSeconds = 60;
  * With `drainsConnections`, the hooks also wait until all connections are closed. API servers need this: on SIGTERM, uWSGI
  * finishes the active requests but resets the queued ones.
  */
-export function drained(pod: V1PodSpec, drainsConnections: boolean): V1PodSpec {
+export function withConnectionDraining(pod: V1PodSpec, drainsConnections: boolean): V1PodSpec {
   if (pod.containers.every(({ ports }) => ports === undefined)) return pod;
   const containers = pod.containers.map((container) => {
     if (container.ports === undefined) return container;
@@ -24,7 +24,7 @@ export function drained(pod: V1PodSpec, drainsConnections: boolean): V1PodSpec {
 }
 
 function drainHook(ports: readonly V1ContainerPort[]): V1LifecycleHandler {
-  const hasClients = hasConnection(
+  const hasClients = tcpConnectionCheckCommand(
     'local',
     ports.map(({ containerPort }) => containerPort),
   );

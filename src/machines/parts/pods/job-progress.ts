@@ -1,25 +1,25 @@
 import type { KubeObject } from '../../../kube/object.ts';
-import type { Finding } from '../../engine/child.ts';
-import type { Scope } from '../../engine/scope.ts';
+import type { Observation } from '../../engine/child.ts';
+import type { RenderContext } from '../../engine/scope.ts';
 
 /** Most Jobs complete within a minute. A slower Job usually waits for a lock or for an unresponsive server. */
-const slowMs = 10 * 60_000;
+const slowJobThresholdMs = 10 * 60_000;
 
 /**
  * Describes a running Job. It reports `JobSlow` after 10 minutes. A migration is not stopped at the operator's Job
  * deadline. It is reported as stalled instead, because only an administrator can decide to stop it.
  */
-export function jobProgress<Spec>(
-  scope: Scope<Spec>,
+export function describeRunningJob<Spec>(
+  scope: RenderContext<Spec>,
   live: KubeObject,
   pods: readonly KubeObject[],
   isMigration: boolean,
-): Pick<Finding, 'reason' | 'message' | 'since' | 'wakeAt' | 'stalled'> {
+): Pick<Observation, 'reason' | 'message' | 'since' | 'requeueAt' | 'stalled'> {
   const name = `Job/${live.metadata.name}`;
   const running = { reason: 'JobRunning', message: `${name} is running` };
   const since = Date.parse((live['status'] as { startTime?: string } | undefined)?.startTime ?? '');
   if (Number.isNaN(since)) return running;
-  if (scope.now < since + slowMs) return { ...running, since, wakeAt: since + slowMs };
+  if (scope.now < since + slowJobThresholdMs) return { ...running, since, requeueAt: since + slowJobThresholdMs };
 
   const deadline = since + scope.settings.jobDeadlineSeconds * 1000;
   const node = pods.map((pod) => pod['nodeName']).find((nodeName) => typeof nodeName === 'string');
@@ -32,7 +32,7 @@ export function jobProgress<Spec>(
       since,
     };
   const message = `${slow}. Migration Jobs have no deadline. Check the log of the Job, and check the database for locks`;
-  return { reason: 'JobSlow', message, since, ...(scope.now < deadline ? { wakeAt: deadline } : { stalled: true }) };
+  return { reason: 'JobSlow', message, since, ...(scope.now < deadline ? { requeueAt: deadline } : { stalled: true }) };
 }
 
 function formatTime(epochMs: number): string {

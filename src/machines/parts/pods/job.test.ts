@@ -1,94 +1,118 @@
 import { describe, expect, it } from 'vitest';
 import { mentioning, numbersIn } from '../../../../test/support/messages.ts';
-import { live, now, otherDigest, pod } from '../../../../test/support/scope.ts';
+import { buildLiveObject, now, digestWithOtherKey, buildComponentPod } from '../../../../test/support/scope.ts';
 import {
-  type Spec,
-  given,
-  look,
-  key,
-  jobFor,
-  at,
-  ended,
-  running,
-  waits,
-  done,
-  uidLabel,
-  ownPod,
+  type JobFixtureSpec,
+  jobRenderContext,
+  observeSyncJob,
+  syncJobInputs,
+  buildLiveSyncJob,
+  toIsoTimestamp,
+  finishedJobStatus,
+  runningJobPod,
+  imagePullBackOffPod,
+  completedJobCheckpoint,
+  jobControllerUidLabel,
+  terminatedJobPod,
 } from '../../../../test/support/some-job.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
-import type { Finding } from '../../engine/child.ts';
-import { keyText } from '../../engine/ledger.ts';
-import { job } from './job.ts';
+import type { Observation } from '../../engine/child.ts';
+import { serializeJobInputs } from '../../engine/ledger.ts';
+import { jobResource } from './job.ts';
 
 describe('a Job that was never run', () => {
   it('is created with a fixed name, its key, and nothing that retries by itself', () => {
-    const { due, ...found } = look();
-    expect(found).toMatchObject({ is: 'absent', settled: false, reason: 'NotRun', key: keyText(key('new')) });
-    if (due?.verb !== 'create') throw new Error('not created');
-    expect(due.object.metadata).toMatchObject({
-      name: 'a-sync',
-      annotations: { [Annotation.key]: keyText(key('new')), [Annotation.attempt]: '1' },
+    const { action, ...observation } = observeSyncJob();
+    expect(observation).toMatchObject({
+      health: 'absent',
+      completed: false,
+      reason: 'NotRun',
+      jobInputs: serializeJobInputs(syncJobInputs('new')),
     });
-    expect(due.object['spec']).toMatchObject({
+    if (action?.verb !== 'create') throw new Error('not created');
+    expect(action.object.metadata).toMatchObject({
+      name: 'a-sync',
+      annotations: { [Annotation.key]: serializeJobInputs(syncJobInputs('new')), [Annotation.attempt]: '1' },
+    });
+    expect(action.object['spec']).toMatchObject({
       backoffLimit: 0,
       podReplacementPolicy: 'Failed',
       activeDeadlineSeconds: 3600,
       template: { spec: { restartPolicy: 'Never', automountServiceAccountToken: false } },
     });
-    expect(due.object['spec']).not.toHaveProperty('ttlSecondsAfterFinished');
+    expect(action.object['spec']).not.toHaveProperty('ttlSecondsAfterFinished');
   });
 
   it('is not created while Pods of an old one are there', () => {
-    expect(look({ objects: [running] })).toMatchObject({ is: 'progressing', reason: 'PodsTerminating' });
-    expect(look({ objects: [running] }).due).toBeUndefined();
+    expect(observeSyncJob({ objects: [runningJobPod] })).toMatchObject({
+      health: 'progressing',
+      reason: 'PodsTerminating',
+    });
+    expect(observeSyncJob({ objects: [runningJobPod] }).action).toBeUndefined();
   });
 
   it('says why its key cannot be said, and is not created', () => {
-    const blocked = { reason: 'DependencyNotReady', message: 'no data yet', by: { kind: 'MariaDB', name: 'm' } };
-    const child = job<Spec>({ id: 'sync', key: () => ({ blocked }), program: () => ({}) as never });
-    expect(child.look(given())).toEqual({ ...blocked, is: 'blocked', settled: false });
+    const blocked = {
+      reason: 'DependencyNotReady',
+      message: 'no data yet',
+      involvedObject: { kind: 'MariaDB', name: 'm' },
+    };
+    const resource = jobResource<JobFixtureSpec>({
+      id: 'sync',
+      inputs: () => ({ blocked }),
+      container: () => ({}) as never,
+    });
+    expect(resource.observe(jobRenderContext())).toEqual({ ...blocked, health: 'blocked', completed: false });
   });
 });
 
 describe('a Job that runs', () => {
   it('is waited for', () => {
-    const found = look({ objects: [jobFor('new'), running] });
-    expect(found).toMatchObject({ is: 'progressing', settled: false, reason: 'JobRunning' });
-    expect(found.due).toBeUndefined();
+    const observation = observeSyncJob({ objects: [buildLiveSyncJob('new'), runningJobPod] });
+    expect(observation).toMatchObject({ health: 'progressing', completed: false, reason: 'JobRunning' });
+    expect(observation.action).toBeUndefined();
   });
 
   it('tells what keeps its Pod from starting', () => {
-    const found = look({ objects: [jobFor('new'), waits] });
-    expect(found).toMatchObject({
-      is: 'progressing',
+    const observation = observeSyncJob({ objects: [buildLiveSyncJob('new'), imagePullBackOffPod] });
+    expect(observation).toMatchObject({
+      health: 'progressing',
       reason: 'ImagePullBackOff',
-      by: { kind: 'Pod', name: 'a-sync-x' },
+      involvedObject: { kind: 'Pod', name: 'a-sync-x' },
     });
-    expect(found.message).toEqual(mentioning('Job/a-sync', 'Pod/a-sync-x', 'ImagePullBackOff', 'new', 'no such image'));
+    expect(observation.message).toEqual(
+      mentioning('Job/a-sync', 'Pod/a-sync-x', 'ImagePullBackOff', 'new', 'no such image'),
+    );
   });
 
   it('has its labels brought back, and never its spec sent again', () => {
-    const { metadata, ...rest } = jobFor('new');
+    const { metadata, ...rest } = buildLiveSyncJob('new');
     const stripped = { ...rest, metadata: { ...metadata, labels: {} } };
-    const { due } = look({ objects: [stripped, running] });
+    const { action } = observeSyncJob({ objects: [stripped, runningJobPod] });
     // An apply without the spec would ask for its removal.
-    expect(due).toMatchObject({ verb: 'patch', patch: { metadata: { uid: 'uid-of-job', labels: metadata.labels } } });
-    expect(due?.verb === 'patch' && Object.keys(due.patch)).toEqual(['metadata']);
+    expect(action).toMatchObject({
+      verb: 'patch',
+      patch: { metadata: { uid: 'uid-of-job', labels: metadata.labels } },
+    });
+    expect(action?.verb === 'patch' && Object.keys(action.patch)).toEqual(['metadata']);
   });
 });
 
 describe('a Job whose Pod has containers of others', () => {
-  const beside = { name: 'proxy', state: { running: {} } };
-  const withProgram = (state: object) => {
-    const found = pod('sync', { phase: 'Running', containerStatuses: [beside, { name: 'sync', state }] });
-    const labels = { ...found.metadata.labels, [uidLabel]: 'uid-of-job' };
-    return { ...found, metadata: { ...found.metadata, labels } };
+  const sidecar = { name: 'proxy', state: { running: {} } };
+  const podWithSidecar = (state: object) => {
+    const jobPod = buildComponentPod('sync', {
+      phase: 'Running',
+      containerStatuses: [sidecar, { name: 'sync', state }],
+    });
+    const labels = { ...jobPod.metadata.labels, [jobControllerUidLabel]: 'uid-of-job' };
+    return { ...jobPod, metadata: { ...jobPod.metadata, labels } };
   };
 
   it('keeps those of meshes away', () => {
-    const { due } = look();
-    expect(due?.verb === 'create' ? due.object['spec'] : {}).toMatchObject({
+    const { action } = observeSyncJob();
+    expect(action?.verb === 'create' ? action.object['spec'] : {}).toMatchObject({
       template: {
         metadata: {
           labels: { 'sidecar.istio.io/inject': 'false', 'kuma.io/sidecar-injection': 'disabled' },
@@ -99,148 +123,197 @@ describe('a Job whose Pod has containers of others', () => {
   });
 
   it('has succeeded when its own program has, though they never end', () => {
-    const pods = [withProgram({ terminated: { exitCode: 0, message: 'word' } })];
-    expect(look({ objects: [jobFor('new'), ...pods] })).toMatchObject({ is: 'ready', settled: true });
+    const pods = [podWithSidecar({ terminated: { exitCode: 0, message: 'word' } })];
+    expect(observeSyncJob({ objects: [buildLiveSyncJob('new'), ...pods] })).toMatchObject({
+      health: 'ready',
+      completed: true,
+    });
   });
 
   it('has failed when its own program has, and is tried again', () => {
-    const pods = [withProgram({ terminated: { exitCode: 3, message: 'boom', finishedAt: at(now - 60_000) } })];
-    const found = look({ objects: [jobFor('new'), ...pods] });
-    expect(found).toMatchObject({ is: 'failed', reason: 'JobFailed', due: { verb: 'delete' } });
-    expect(found.message).toContain('boom');
-    expect(numbersIn(found.message)).toContain(3);
+    const pods = [
+      podWithSidecar({ terminated: { exitCode: 3, message: 'boom', finishedAt: toIsoTimestamp(now - 60_000) } }),
+    ];
+    const observation = observeSyncJob({ objects: [buildLiveSyncJob('new'), ...pods] });
+    expect(observation).toMatchObject({ health: 'failed', reason: 'JobFailed', action: { verb: 'delete' } });
+    expect(observation.message).toContain('boom');
+    expect(numbersIn(observation.message)).toContain(3);
   });
 
   it('has not begun while only they have, and gives way to another wish at once', () => {
-    const pods = [withProgram({ waiting: { reason: 'ImagePullBackOff' } })];
-    expect(look({ objects: [jobFor('old'), ...pods] })).toMatchObject({
+    const pods = [podWithSidecar({ waiting: { reason: 'ImagePullBackOff' } })];
+    expect(observeSyncJob({ objects: [buildLiveSyncJob('old'), ...pods] })).toMatchObject({
       reason: 'KeyChanged',
-      due: { verb: 'delete' },
+      action: { verb: 'delete' },
     });
   });
 });
 
 describe('a Job that succeeded', () => {
   it('teaches its key and what it said, and is settled', () => {
-    const said = pod('sync', {
+    const podWithOutput = buildComponentPod('sync', {
       containerStatuses: [{ name: 'sync', state: { terminated: { exitCode: 0, message: 'word\n' } } }],
     });
-    expect(look({ objects: [jobFor('new', ended('Complete')), said] })).toMatchObject({
-      is: 'ready',
-      settled: true,
-      learned: { jobs: { sync: key('new') }, release: '2025.1', jobOutputs: { sync: 'word' } },
+    expect(
+      observeSyncJob({ objects: [buildLiveSyncJob('new', finishedJobStatus('Complete')), podWithOutput] }),
+    ).toMatchObject({
+      health: 'ready',
+      completed: true,
+      checkpointPatch: { jobs: { sync: syncJobInputs('new') }, release: '2025.1', jobOutputs: { sync: 'word' } },
     });
   });
 
-  it.each<[string, Finding['is'], KubeObject[], object?]>([
-    ['of its own has ended well', 'ready', [ownPod('Succeeded')]],
-    ['of its own has ended well, and said nothing yet', 'progressing', [ownPod('Succeeded', {}, '')]],
-    ['of an older Job has ended well', 'progressing', [ownPod('Succeeded', { [uidLabel]: 'older' })]],
-    ['has ended well beside another', 'progressing', [ownPod('Succeeded'), running]],
-    ['has failed', 'progressing', [ownPod('Failed')]],
-    ['has ended well too late', 'failed', [ownPod('Succeeded')], ended('Failed')],
+  it.each<[string, Observation['health'], KubeObject[], object?]>([
+    ['of its own has ended well', 'ready', [terminatedJobPod('Succeeded')]],
+    ['of its own has ended well, and said nothing yet', 'progressing', [terminatedJobPod('Succeeded', {}, '')]],
+    [
+      'of an older Job has ended well',
+      'progressing',
+      [terminatedJobPod('Succeeded', { [jobControllerUidLabel]: 'older' })],
+    ],
+    ['has ended well beside another', 'progressing', [terminatedJobPod('Succeeded'), runningJobPod]],
+    ['has failed', 'progressing', [terminatedJobPod('Failed')]],
+    ['has ended well too late', 'failed', [terminatedJobPod('Succeeded')], finishedJobStatus('Failed')],
   ])('is known by its Pod, before the Job controller says so: one that %s', (_, is, pods, status = {}) => {
-    expect(look({ objects: [jobFor('new', status), ...pods] }).is).toBe(is);
+    expect(observeSyncJob({ objects: [buildLiveSyncJob('new', status), ...pods] }).health).toBe(is);
   });
 
   it('and did not say what it had to counts as failed, and is tried again', () => {
-    const found = look({ objects: [jobFor('new', ended('Complete')), ownPod('Succeeded', {}, 'NO WORD')] });
-    expect(found).toMatchObject({ is: 'failed', settled: false, reason: 'JobFailed', message: mentioning('a word') });
-    expect(found.due?.verb ?? found.wakeAt).toBeDefined();
+    const observation = observeSyncJob({
+      objects: [buildLiveSyncJob('new', finishedJobStatus('Complete')), terminatedJobPod('Succeeded', {}, 'NO WORD')],
+    });
+    expect(observation).toMatchObject({
+      health: 'failed',
+      completed: false,
+      reason: 'JobFailed',
+      message: mentioning('a word'),
+    });
+    expect(observation.action?.verb ?? observation.requeueAt).toBeDefined();
   });
 
   it('is asked what it said for two minutes while the end of its Pod is not seen: a watch may be silent', () => {
-    const objects = [jobFor('new', ended('Complete')), running];
-    expect(look({ objects })).toMatchObject({ is: 'progressing', reason: 'PodNotSeen', wakeAt: now + 120_000 });
-    expect(look({ objects, now: now + 120_000 })).toMatchObject({ is: 'failed', settled: false });
+    const objects = [buildLiveSyncJob('new', finishedJobStatus('Complete')), runningJobPod];
+    expect(observeSyncJob({ objects })).toMatchObject({
+      health: 'progressing',
+      reason: 'PodNotSeen',
+      requeueAt: now + 120_000,
+    });
+    expect(observeSyncJob({ objects, now: now + 120_000 })).toMatchObject({ health: 'failed', completed: false });
   });
 
   it.each([
     { what: 'deleted', objects: [] },
-    { what: 'there still', objects: [jobFor('new', ended('Complete'))] },
+    { what: 'there still', objects: [buildLiveSyncJob('new', finishedJobStatus('Complete'))] },
   ])('is not run again once it is recorded, when it is $what', ({ objects }) => {
-    const found = look({ record: done, objects });
-    expect(found).toMatchObject({ is: 'ready', settled: true });
-    expect(found.due).toBeUndefined();
+    const observation = observeSyncJob({ checkpoint: completedJobCheckpoint, objects });
+    expect(observation).toMatchObject({ health: 'ready', completed: true });
+    expect(observation.action).toBeUndefined();
   });
 
   it.each([
     { what: 'has not begun', status: {}, pods: [], due: 'delete' },
-    { what: 'cannot begin', status: {}, pods: [waits], due: 'delete' },
-    { what: 'runs', status: {}, pods: [running], due: undefined },
-    { what: 'has succeeded', status: ended('Complete'), pods: [ownPod('Succeeded')], due: 'delete' },
-    { what: 'has failed', status: ended('Failed'), pods: [ownPod('Failed')], due: 'delete' },
+    { what: 'cannot begin', status: {}, pods: [imagePullBackOffPod], due: 'delete' },
+    { what: 'runs', status: {}, pods: [runningJobPod], due: undefined },
+    {
+      what: 'has succeeded',
+      status: finishedJobStatus('Complete'),
+      pods: [terminatedJobPod('Succeeded')],
+      due: 'delete',
+    },
+    { what: 'has failed', status: finishedJobStatus('Failed'), pods: [terminatedJobPod('Failed')], due: 'delete' },
   ])('is true no more when one for what was wanted in between $what', ({ status, pods, due }) => {
-    const objects = [jobFor('between', status), ...pods];
-    const first = look({ record: done, objects });
+    const objects = [buildLiveSyncJob('between', status), ...pods];
+    const first = observeSyncJob({ checkpoint: completedJobCheckpoint, objects });
     // On record before anything is done about it.
-    const jobs = { sync: { ...key('new'), overtaken: 'yes' } };
-    expect(first).toMatchObject({ is: 'lost', settled: false, reason: 'Superseded', learned: { jobs } });
-    expect(first.due).toBeUndefined();
-    const second = look({ record: { jobs }, objects });
-    expect(second.settled).toBe(false);
-    expect(second.due?.verb).toBe(due);
-    const third = look({ record: { jobs } });
-    expect(third).toMatchObject({ is: 'lost', reason: 'NotRun' });
-    expect(third.due?.verb).toBe('create');
-    const again = look({ record: { jobs }, objects: [jobFor('new', ended('Complete')), ownPod('Succeeded')] });
-    expect(again).toMatchObject({ is: 'ready', settled: true, learned: { jobs: { sync: key('new') } } });
+    const jobs = { sync: { ...syncJobInputs('new'), overtaken: 'yes' } };
+    expect(first).toMatchObject({ health: 'lost', completed: false, reason: 'Superseded', checkpointPatch: { jobs } });
+    expect(first.action).toBeUndefined();
+    const second = observeSyncJob({ checkpoint: { jobs }, objects });
+    expect(second.completed).toBe(false);
+    expect(second.action?.verb).toBe(due);
+    const third = observeSyncJob({ checkpoint: { jobs } });
+    expect(third).toMatchObject({ health: 'lost', reason: 'NotRun' });
+    expect(third.action?.verb).toBe('create');
+    const afterRerun = observeSyncJob({
+      checkpoint: { jobs },
+      objects: [buildLiveSyncJob('new', finishedJobStatus('Complete')), terminatedJobPod('Succeeded')],
+    });
+    expect(afterRerun).toMatchObject({
+      health: 'ready',
+      completed: true,
+      checkpointPatch: { jobs: { sync: syncJobInputs('new') } },
+    });
   });
 
   it('is noted as overtaken before another is made', () => {
-    const { due } = look({ record: { jobs: { sync: key('old') } } });
-    expect(due).toMatchObject({ verb: 'create', noted: { jobs: { sync: { ...key('old'), overtaken: 'yes' } } } });
-    expect(look().due).not.toHaveProperty('noted');
+    const { action } = observeSyncJob({ checkpoint: { jobs: { sync: syncJobInputs('old') } } });
+    expect(action).toMatchObject({
+      verb: 'create',
+      writeAhead: { jobs: { sync: { ...syncJobInputs('old'), overtaken: 'yes' } } },
+    });
+    expect(observeSyncJob().action).not.toHaveProperty('noted');
   });
 
   it('is true though one has ended on a database that was replaced since', () => {
-    const moved = job<Spec>({
+    const moved = jobResource<JobFixtureSpec>({
       id: 'sync',
-      key: (scope) => ({ image: 'new', database: scope.cr.spec.image }),
-      program: () => ({ name: 'sync', image: 'new', user: 42425, command: ['sync'], mounts: [] }),
+      inputs: (scope) => ({ image: 'new', database: scope.cr.spec.image }),
+      container: () => ({ name: 'sync', image: 'new', user: 42425, command: ['sync'], mounts: [] }),
     });
-    const { due } = moved.look(given({ spec: { image: 'before' } }));
-    if (due?.verb !== 'create') throw new Error('the Job is not made');
-    const objects = [live(Builtin.Job, 'a-sync', { ...due.object, status: ended('Complete') })];
+    const { action } = moved.observe(jobRenderContext({ spec: { image: 'before' } }));
+    if (action?.verb !== 'create') throw new Error('the Job is not made');
+    const objects = [
+      buildLiveObject(Builtin.Job, 'a-sync', { ...action.object, status: finishedJobStatus('Complete') }),
+    ];
     const record = { jobs: { sync: { image: 'new', database: 'now' } } };
-    expect(moved.look(given({ spec: { image: 'now' }, record, objects }))).toMatchObject({
-      is: 'ready',
-      settled: true,
+    expect(moved.observe(jobRenderContext({ spec: { image: 'now' }, checkpoint: record, objects }))).toMatchObject({
+      health: 'ready',
+      completed: true,
     });
   });
 
   it('is not run again when the digest key is another, and records digests of that one', () => {
-    const found = look({ record: done, digest: otherDigest });
-    expect(found).toMatchObject({ is: 'ready', learned: { jobs: { sync: key('new', otherDigest) } } });
+    const observation = observeSyncJob({ checkpoint: completedJobCheckpoint, digest: digestWithOtherKey });
+    expect(observation).toMatchObject({
+      health: 'ready',
+      checkpointPatch: { jobs: { sync: syncJobInputs('new', digestWithOtherKey) } },
+    });
   });
 
   it('runs again for another password also where the digest key was lost after it ran', () => {
-    const ran = jobFor('new', ended('Complete'));
-    const record = { jobs: { sync: { image: 'new', password: otherDigest('the one before') } } };
-    const found = look({ record, objects: [ran], digest: otherDigest });
-    expect(found).toMatchObject({ is: 'lost', reason: 'KeyChanged', message: mentioning('Job/a-sync', 'password') });
-    expect(look({ record: done, objects: [ran], digest: otherDigest }).is).toBe('ready');
+    const completedJob = buildLiveSyncJob('new', finishedJobStatus('Complete'));
+    const record = { jobs: { sync: { image: 'new', password: digestWithOtherKey('the one before') } } };
+    const observation = observeSyncJob({ checkpoint: record, objects: [completedJob], digest: digestWithOtherKey });
+    expect(observation).toMatchObject({
+      health: 'lost',
+      reason: 'KeyChanged',
+      message: mentioning('Job/a-sync', 'password'),
+    });
+    expect(
+      observeSyncJob({ checkpoint: completedJobCheckpoint, objects: [completedJob], digest: digestWithOtherKey })
+        .health,
+    ).toBe('ready');
   });
 });
 
 describe('a Job whose key changed', () => {
-  const before = { jobs: { sync: key('old') } };
+  const before = { jobs: { sync: syncJobInputs('old') } };
 
   // detects-mutation: job-not-rerun
   it('is lost, and run again when nothing of it is there', () => {
-    const found = look({ record: before });
-    expect(found).toMatchObject({ is: 'lost', settled: false, due: { verb: 'create' } });
-    expect(found).toMatchObject({ reason: 'NotRun', message: mentioning('Job/a-sync', 'image') });
-    expect(found.message).not.toContain('password');
+    const observation = observeSyncJob({ checkpoint: before });
+    expect(observation).toMatchObject({ health: 'lost', completed: false, action: { verb: 'create' } });
+    expect(observation).toMatchObject({ reason: 'NotRun', message: mentioning('Job/a-sync', 'image') });
+    expect(observation.message).not.toContain('password');
   });
 
   it.each([
-    { what: 'finished', objects: [jobFor('old', ended('Complete'))], record: before },
-    { what: 'failed', objects: [jobFor('old', ended('Failed'))], record: {} },
-    { what: 'never started', objects: [jobFor('old'), waits], record: {} },
-    { what: 'has no Pod', objects: [jobFor('old')], record: {} },
+    { what: 'finished', objects: [buildLiveSyncJob('old', finishedJobStatus('Complete'))], record: before },
+    { what: 'failed', objects: [buildLiveSyncJob('old', finishedJobStatus('Failed'))], record: {} },
+    { what: 'never started', objects: [buildLiveSyncJob('old'), imagePullBackOffPod], record: {} },
+    { what: 'has no Pod', objects: [buildLiveSyncJob('old')], record: {} },
   ])('is replaced at once when the old one $what', ({ objects, record }) => {
-    expect(look({ objects, record }).due).toMatchObject({
+    expect(observeSyncJob({ objects, checkpoint: record }).action).toMatchObject({
       verb: 'delete',
       uid: 'uid-of-job',
       propagation: 'Foreground',
@@ -248,16 +321,19 @@ describe('a Job whose key changed', () => {
   });
 
   it('waits for the old one to end when that has started', () => {
-    const found = look({ objects: [jobFor('old'), running], record: before });
-    expect(found).toMatchObject({ is: 'progressing', settled: false, reason: 'OldRunActive' });
-    expect(found.due).toBeUndefined();
+    const observation = observeSyncJob({ objects: [buildLiveSyncJob('old'), runningJobPod], checkpoint: before });
+    expect(observation).toMatchObject({ health: 'progressing', completed: false, reason: 'OldRunActive' });
+    expect(observation.action).toBeUndefined();
   });
 
   it('waits until the old one is gone', () => {
-    const going = jobFor('old');
-    going.metadata.deletionTimestamp = at(now);
-    expect(look({ objects: [going] })).toMatchObject({ is: 'progressing', reason: 'JobTerminating' });
-    expect(look({ objects: [going] }).due).toBeUndefined();
+    const terminating = buildLiveSyncJob('old');
+    terminating.metadata.deletionTimestamp = toIsoTimestamp(now);
+    expect(observeSyncJob({ objects: [terminating] })).toMatchObject({
+      health: 'progressing',
+      reason: 'JobTerminating',
+    });
+    expect(observeSyncJob({ objects: [terminating] }).action).toBeUndefined();
   });
 });
 
@@ -269,26 +345,31 @@ describe('a Job of a stranger', () => {
       metadata: { ownerReferences: [{ apiVersion: 'x', kind: 'Glance', name: 'a', uid: 'other', controller: true }] },
     },
   ])('is left alone when it is $what', ({ metadata }) => {
-    const { metadata: own, ...rest } = jobFor('new', ended('Complete'));
-    const found = look({ objects: [{ ...rest, metadata: { ...own, ...metadata } }] });
-    expect(found).toMatchObject({ is: 'failed', settled: false, stalled: true, reason: 'NameConflict' });
-    expect(found.due).toBeUndefined();
-    expect(found.learned).toBeUndefined();
+    const { metadata: own, ...rest } = buildLiveSyncJob('new', finishedJobStatus('Complete'));
+    const observation = observeSyncJob({ objects: [{ ...rest, metadata: { ...own, ...metadata } }] });
+    expect(observation).toMatchObject({ health: 'failed', completed: false, stalled: true, reason: 'NameConflict' });
+    expect(observation.action).toBeUndefined();
+    expect(observation.checkpointPatch).toBeUndefined();
   });
 
   it('is waited for when it is of an earlier resource of this name: it goes with that', () => {
-    const { metadata: own, ...rest } = jobFor('new', ended('Complete'));
+    const { metadata: own, ...rest } = buildLiveSyncJob('new', finishedJobStatus('Complete'));
     const ownerReferences = [{ apiVersion: 'x', kind: 'Keystone', name: 'a', uid: 'older', controller: true }];
-    const found = look({ objects: [{ ...rest, metadata: { ...own, ownerReferences } }] });
-    expect(found).toMatchObject({ is: 'absent', settled: false, reason: 'Terminating' });
-    expect(found.due).toBeUndefined();
+    const observation = observeSyncJob({ objects: [{ ...rest, metadata: { ...own, ownerReferences } }] });
+    expect(observation).toMatchObject({ health: 'absent', completed: false, reason: 'Terminating' });
+    expect(observation.action).toBeUndefined();
   });
 
   it('says that it is suspended, and how to let it run: a queue may hold it', () => {
-    const suspended = jobFor('new', { conditions: [{ type: 'Suspended', status: 'True' }] });
-    const found = look({ objects: [suspended] });
-    expect(found).toMatchObject({ is: 'progressing', settled: false, reason: 'JobSuspended', troubled: true });
-    expect(found.message).toContain('kubectl patch job a-sync');
-    expect(found.due).toBeUndefined();
+    const suspended = buildLiveSyncJob('new', { conditions: [{ type: 'Suspended', status: 'True' }] });
+    const observation = observeSyncJob({ objects: [suspended] });
+    expect(observation).toMatchObject({
+      health: 'progressing',
+      completed: false,
+      reason: 'JobSuspended',
+      warning: true,
+    });
+    expect(observation.message).toContain('kubectl patch job a-sync');
+    expect(observation.action).toBeUndefined();
   });
 });

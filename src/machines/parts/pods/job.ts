@@ -1,60 +1,66 @@
 import { Builtin, type KubeObject, refOf } from '../../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../../engine/annotations.ts';
-import type { Child, Due, Finding } from '../../engine/child.ts';
+import type { ManagedResource, Action, Observation } from '../../engine/child.ts';
 import {
-  bareKey,
-  changedTerms,
-  isOutlived,
-  isOvertaken,
-  keyText,
-  overtake,
-  parseKey,
-  type Key,
-  type Lesson,
+  stripInvalidationMarker,
+  changedJobInputs,
+  isInvalidatedForNewData,
+  isJobRunInvalidated,
+  serializeJobInputs,
+  invalidateJobRun,
+  parseJobInputs,
+  type JobInputs,
+  type CheckpointPatch,
 } from '../../engine/ledger.ts';
-import { conflictWith, isOwn, metadataPatch, objectFor, selectorFor } from '../../engine/ownership.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { differenceIn } from '../applied.ts';
-import { broughtBack } from '../restored.ts';
-import { patientVariables } from '../time-outs.ts';
-import { failure, replaced } from './job-failure.ts';
-import { jobProgress } from './job-progress.ts';
-import { migrationPod } from './migration.ts';
-import { directPod, type Placement, type Program } from './pod-spec.ts';
-import { missingPods, notLetIn } from './missing-pods.ts';
 import {
-  endedWell,
-  failedAlone,
-  hasEnded,
-  hasStarted,
-  isOfJob,
-  lasting,
-  podsOf,
+  findOwnershipConflict,
+  isOwned,
+  metadataPatch,
+  buildManagedObject,
+  selectorLabels,
+} from '../../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import { findObjectDifference } from '../applied.ts';
+import { revertDrift } from '../restored.ts';
+import { jobDatabaseTimeoutEnv } from '../time-outs.ts';
+import { observeFailedJob, deleteJobForRerun } from './job-failure.ts';
+import { describeRunningJob } from './job-progress.ts';
+import { migrationPodSettings } from './migration.ts';
+import { restrictedPodSpec, type PodScheduling, type ContainerOptions } from './pod-spec.ts';
+import { diagnoseMissingPods, podAdmissionDenied } from './missing-pods.ts';
+import {
+  hasPodSucceeded,
+  findMainContainerFailure,
+  hasPodFinished,
+  hasAnyPodStarted,
+  isPodOwnedByJob,
+  escalatePodFailure,
+  listComponentPods,
   terminationMessage,
-  troubleIn,
+  findPodFailure,
 } from './pods.ts';
 
 /** Why a key cannot be said yet. */
-export interface Blocked {
-  readonly blocked: Omit<Finding, 'is' | 'settled' | 'due'>;
+export interface BlockedResult {
+  readonly blocked: Omit<Observation, 'health' | 'completed' | 'action'>;
 }
 
-interface Task<Spec> {
+interface JobOptions<Spec> {
   readonly id: string;
   /**
    * What a run stands for. It is run once for each key; the answer may also be why it cannot be said yet.
    * Image, database, digests of passwords: never the rendered Pod.
    */
-  readonly key: (scope: Scope<Spec>) => Key | Blocked;
-  readonly program: (scope: Scope<Spec>) => Program;
+  readonly inputs: (scope: RenderContext<Spec>) => JobInputs | BlockedResult;
+  readonly container: (scope: RenderContext<Spec>) => ContainerOptions;
   /** What success taught besides the key. */
-  readonly learn?: (scope: Scope<Spec>) => Lesson;
+  readonly checkpointOnSuccess?: (scope: RenderContext<Spec>) => CheckpointPatch;
   /** What the Job has to say as it ends well; one that says anything else has to run again. */
-  readonly says?: { readonly what: string; readonly form: RegExp };
+  readonly output?: { readonly description: string; readonly pattern: RegExp };
   /** The child of the same step that has to be done before. */
-  readonly after?: Child<Spec>;
+  readonly after?: ManagedResource<Spec>;
   /** What it works on, where only one Job may at a time. */
-  readonly alone?: string;
+  readonly mutex?: string;
   /** The Job must not be interrupted: it has no deadline and resists eviction. Declare it with `withMigrationBudget`. */
   readonly isMigration?: true;
 }
@@ -64,49 +70,64 @@ interface Task<Spec> {
  * another run begins only when the Job and its Pods are gone. A failed one is replaced after a pause that doubles; one whose
  * key changed is replaced at once if it never started, and waited for if it did.
  */
-export function job<Spec>(task: Task<Spec>): Child<Spec> {
-  const child: Child<Spec> = {
-    id: task.id,
+export function jobResource<Spec>(options: JobOptions<Spec>): ManagedResource<Spec> {
+  const resource: ManagedResource<Spec> = {
+    id: options.id,
     type: Builtin.Job,
     verb: 'run',
     holds: 'nothing',
-    ...(task.after === undefined ? {} : { after: task.after.id }),
-    ...(task.alone === undefined ? {} : { lock: { name: task.alone, holds: (scope) => heldBy(scope, child) } }),
-    nameIn: (scope) => childName(scope, task.id),
-    look: (scope) => {
-      const before = task.after?.look(scope);
-      if (before?.settled === false) {
-        const name = child.nameIn(scope);
-        const message = `Job/${name} is waiting for ${before.by.kind}/${before.by.name}`;
-        return { is: 'absent', settled: false, reason: 'Waiting', message, by: { kind: 'Job', name } };
+    ...(options.after === undefined ? {} : { after: options.after.id }),
+    ...(options.mutex === undefined
+      ? {}
+      : { lock: { name: options.mutex, holderState: (scope) => getLockState(scope, resource) } }),
+    name: (scope) => managedResourceName(scope, options.id),
+    observe: (scope) => {
+      const predecessor = options.after?.observe(scope);
+      if (predecessor?.completed === false) {
+        const name = resource.name(scope);
+        const message = `Job/${name} is waiting for ${predecessor.involvedObject.kind}/${predecessor.involvedObject.name}`;
+        return {
+          health: 'absent',
+          completed: false,
+          reason: 'Waiting',
+          message,
+          involvedObject: { kind: 'Job', name },
+        };
       }
-      const key = task.key(scope);
-      if (isBlocked(key)) return { ...key.blocked, is: 'blocked', settled: false };
-      const finding = look(scope, task, child, key);
-      return { ...finding, ...answeredRetry(scope, child, finding), key: keyText(key) };
+      const inputs = options.inputs(scope);
+      if (isBlocked(inputs)) return { ...inputs.blocked, health: 'blocked', completed: false };
+      const observation = observeJob(scope, options, resource, inputs);
+      return {
+        ...observation,
+        ...acknowledgeRetryRequest(scope, resource, observation),
+        jobInputs: serializeJobInputs(inputs),
+      };
     },
   };
-  return child;
+  return resource;
 }
 
 /** The Job of this id that is there under its name, whoever made it. */
-export function jobOf<Spec>(scope: Scope<Spec>, id: string): KubeObject | undefined {
-  return scope.lookup.get(Builtin.Job, { namespace: scope.namespace, name: childName(scope, id) });
+export function getLiveJob<Spec>(scope: RenderContext<Spec>, id: string): KubeObject | undefined {
+  return scope.lookup.get(Builtin.Job, { namespace: scope.namespace, name: managedResourceName(scope, id) });
 }
 
 /** While the Job or a Pod of it may still do something. */
-function heldBy<Spec>(scope: Scope<Spec>, child: Child<Spec>): 'at work' | Due | undefined {
-  const live = jobOf(scope, child.id);
-  const pods = podsOf(scope, child.id);
-  const isOver = live === undefined || hasFinished(live) || hasSucceeded(live, pods);
-  if (isOver) return pods.every(hasEnded) ? undefined : 'at work';
-  if (live.metadata.deletionTimestamp !== undefined || hasStarted(pods)) return 'at work';
-  if (!isOwn(live, objectFor(scope, child, child.id))) return undefined;
-  return replaced(live, 'deleting the Job before it starts, because another Job must run first').due;
+function getLockState<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+): 'at work' | Action | undefined {
+  const live = getLiveJob(scope, resource.id);
+  const pods = listComponentPods(scope, resource.id);
+  const isFinished = live === undefined || isJobFinished(live) || hasJobPodSucceeded(live, pods);
+  if (isFinished) return pods.every(hasPodFinished) ? undefined : 'at work';
+  if (live.metadata.deletionTimestamp !== undefined || hasAnyPodStarted(pods)) return 'at work';
+  if (!isOwned(live, buildManagedObject(scope, resource, resource.id))) return undefined;
+  return deleteJobForRerun(live, 'deleting the Job before it starts, because another Job must run first').action;
 }
 
 /** Complete or failed for good. */
-export function hasFinished(live: KubeObject): boolean {
+export function isJobFinished(live: KubeObject): boolean {
   return conditionOf(live, 'Complete') !== undefined || conditionOf(live, 'Failed') !== undefined;
 }
 
@@ -116,18 +137,18 @@ function conditionOf(live: KubeObject, type: string): JobCondition | undefined {
 }
 
 /** Where a Job is, whatever it was made for. */
-export function courseOf(live: KubeObject, pods: readonly KubeObject[]): 'not begun' | 'at work' | 'failed' | 'done' {
-  if (conditionOf(live, 'Complete') !== undefined || hasSucceeded(live, pods)) return 'done';
-  if (hasFinished(live)) return 'failed';
-  return hasStarted(pods) ? 'at work' : 'not begun';
+export function jobPhase(live: KubeObject, pods: readonly KubeObject[]): 'not begun' | 'at work' | 'failed' | 'done' {
+  if (conditionOf(live, 'Complete') !== undefined || hasJobPodSucceeded(live, pods)) return 'done';
+  if (isJobFinished(live)) return 'failed';
+  return hasAnyPodStarted(pods) ? 'at work' : 'not begun';
 }
 
 /**
  * Its one Pod has ended well, and no other of it is left. The Job controller says so too, after a second in which it
  * collects changes of Pods.
  */
-function hasSucceeded(live: KubeObject, pods: readonly KubeObject[]): boolean {
-  return pods.every(hasEnded) && pods.some((pod) => isOfJob(pod, live) && endedWell(pod));
+function hasJobPodSucceeded(live: KubeObject, pods: readonly KubeObject[]): boolean {
+  return pods.every(hasPodFinished) && pods.some((pod) => isPodOwnedByJob(pod, live) && hasPodSucceeded(pod));
 }
 
 interface JobStatus {
@@ -143,136 +164,187 @@ interface JobCondition {
 }
 
 /** The nonce of a retry counts as acted on when a Job carries it: before that the request may have been lost. */
-function answeredRetry<Spec>(scope: Scope<Spec>, child: Child<Spec>, finding: Finding): Pick<Finding, 'learned'> {
-  const asked = scope.asked('retry');
-  const live = jobOf(scope, child.id);
-  if (asked === undefined || live?.metadata.annotations?.[Annotation.retriedFor] !== asked) return {};
-  return { learned: { ...finding.learned, handledRequests: { retry: asked } } };
+function acknowledgeRetryRequest<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  observation: Observation,
+): Pick<Observation, 'checkpointPatch'> {
+  const retryNonce = scope.pendingRequest('retry');
+  const live = getLiveJob(scope, resource.id);
+  if (retryNonce === undefined || live?.metadata.annotations?.[Annotation.retriedFor] !== retryNonce) return {};
+  return { checkpointPatch: { ...observation.checkpointPatch, handledRequests: { retry: retryNonce } } };
 }
 
-export function isBlocked(key: Key | Blocked): key is Blocked {
-  return typeof key['blocked'] === 'object';
+export function isBlocked(inputs: JobInputs | BlockedResult): inputs is BlockedResult {
+  return typeof inputs['blocked'] === 'object';
 }
 
 /**
  * What is there is asked first, and only then what is on record: a Job of another key that is there has undone the record
  * or may yet do so. It is deleted if it has not begun and waited for if it has; then what is wanted runs, again too.
  */
-function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wanted: Key): Finding {
-  const name = child.nameIn(scope);
-  const by = { kind: 'Job', name };
-  const recorded = scope.record.jobs[task.id];
-  const changed = (ran: Key, known?: Key): readonly string[] => changedTerms(ran, wanted, known);
+function observeJob<Spec>(
+  scope: RenderContext<Spec>,
+  options: JobOptions<Spec>,
+  resource: ManagedResource<Spec>,
+  desired: JobInputs,
+): Observation {
+  const name = resource.name(scope);
+  const involvedObject = { kind: 'Job', name };
+  const recorded = scope.checkpoint.jobs[options.id];
+  const changed = (previous: JobInputs, known?: JobInputs): readonly string[] =>
+    changedJobInputs(previous, desired, known);
   // mutation-site: job-not-rerun
-  const holds = recorded !== undefined && !isOvertaken(recorded) && changed(recorded).length === 0;
-  const live = jobOf(scope, task.id);
-  const pods = podsOf(scope, task.id);
-  const ran = parseKey(live?.metadata.annotations?.[Annotation.key]);
-  const isSpent = recorded !== undefined && isOutlived(recorded, live?.metadata.uid ?? '');
-  const isFor = ran !== undefined && !isSpent && changed(ran, recorded).length === 0;
-  const other = live === undefined || isFor ? undefined : otherRun(scope, child, live, pods, wanted);
-  if (holds && other === undefined) {
+  const isRecordValid = recorded !== undefined && !isJobRunInvalidated(recorded) && changed(recorded).length === 0;
+  const live = getLiveJob(scope, options.id);
+  const pods = listComponentPods(scope, options.id);
+  const liveInputs = parseJobInputs(live?.metadata.annotations?.[Annotation.key]);
+  const isForReplacedData = recorded !== undefined && isInvalidatedForNewData(recorded, live?.metadata.uid ?? '');
+  const matchesDesired = liveInputs !== undefined && !isForReplacedData && changed(liveInputs, recorded).length === 0;
+  const supersedingJob =
+    live === undefined || matchesDesired ? undefined : findSupersedingJob(scope, resource, live, pods, desired);
+  if (isRecordValid && supersedingJob === undefined) {
     return {
-      ...succeeded(by),
+      ...succeededObservation(involvedObject),
       // Terms whose digests were made with another key are written anew.
-      learned: { jobs: { [task.id]: wanted } },
-      ...keptMetadata(scope, child, live),
+      checkpointPatch: { jobs: { [options.id]: desired } },
+      ...repairJobMetadata(scope, resource, live),
     };
   }
-  if (holds) {
+  if (isRecordValid) {
     const message = `Job/${name} must run again, because a run with different settings was started after the last successful run`;
-    const learned = { jobs: { [task.id]: overtake(recorded) } };
-    return { is: 'lost', settled: false, reason: 'Superseded', message, by, learned };
+    const checkpointPatch = { jobs: { [options.id]: invalidateJobRun(recorded) } };
+    return { health: 'lost', completed: false, reason: 'Superseded', message, involvedObject, checkpointPatch };
   }
-  const because = whyToRun(recorded, recorded === undefined ? [] : changed(bareKey(recorded)));
-  const is = recorded === undefined ? 'absent' : 'lost';
+  const runReason = describeRunReason(
+    recorded,
+    recorded === undefined ? [] : changed(stripInvalidationMarker(recorded)),
+  );
+  const health = recorded === undefined ? 'absent' : 'lost';
   if (live === undefined) {
     if (pods.length > 0)
-      return waiting(by, `Waiting for the Pods of the previous Job/${name} to be deleted`, 'PodsTerminating');
-    const object = manifest(scope, task, child, wanted);
-    const noted = recorded === undefined ? {} : { noted: { jobs: { [task.id]: overtake(recorded) } } };
-    const due: Due = { verb: 'create', type: Builtin.Job, object, ...noted };
-    return { is, settled: false, reason: 'NotRun', message: `Job/${name} must run because ${because}`, by, due };
+      return waitingObservation(
+        involvedObject,
+        `Waiting for the Pods of the previous Job/${name} to be deleted`,
+        'PodsTerminating',
+      );
+    const object = buildJobManifest(scope, options, resource, desired);
+    const writeAhead =
+      recorded === undefined ? {} : { writeAhead: { jobs: { [options.id]: invalidateJobRun(recorded) } } };
+    const action: Action = { verb: 'create', type: Builtin.Job, object, ...writeAhead };
+    return {
+      health,
+      completed: false,
+      reason: 'NotRun',
+      message: `Job/${name} must run because ${runReason}`,
+      involvedObject,
+      action,
+    };
   }
   if (live.metadata.deletionTimestamp !== undefined) {
-    return waiting(by, `Waiting for the previous Job/${name} to be deleted`, 'JobTerminating');
+    return waitingObservation(involvedObject, `Waiting for the previous Job/${name} to be deleted`, 'JobTerminating');
   }
-  const conflict = conflictWith(scope, child, live, objectFor(scope, child, task.id));
+  const conflict = findOwnershipConflict(scope, resource, live, buildManagedObject(scope, resource, options.id));
   if (conflict !== undefined) return conflict;
   const failed = conditionOf(live, 'Failed');
-  if (!isFor) {
-    if (!hasFinished(live) && hasStarted(pods)) {
-      const message = `Job/${name} is still running with outdated settings. The Job will run again because ${because}`;
-      return waiting(by, message, 'OldRunActive');
+  if (!matchesDesired) {
+    if (!isJobFinished(live) && hasAnyPodStarted(pods)) {
+      const message = `Job/${name} is still running with outdated settings. The Job will run again because ${runReason}`;
+      return waitingObservation(involvedObject, message, 'OldRunActive');
     }
     return {
-      ...replaced(live, because),
-      is,
-      settled: false,
+      ...deleteJobForRerun(live, runReason),
+      health,
+      completed: false,
       reason: 'KeyChanged',
-      message: `Job/${name} must run again because ${because}`,
-      by,
+      message: `Job/${name} must run again because ${runReason}`,
+      involvedObject,
     };
   }
   const complete = conditionOf(live, 'Complete');
-  const said = terminationMessage(pods)?.trim();
-  const isAnswered = task.says === undefined || task.says.form.test(said ?? '');
-  if (complete !== undefined && !isAnswered) {
+  const terminationOutput = terminationMessage(pods)?.trim();
+  const hasValidOutput = options.output === undefined || options.output.pattern.test(terminationOutput ?? '');
+  if (complete !== undefined && !hasValidOutput) {
     // The watch of Pods may have been silent for a while; what the Pod said is known once its end is.
-    const isSeen = pods.some((pod) => isOfJob(pod, live) && hasEnded(pod));
-    const until = Date.parse(complete.lastTransitionTime ?? '') + longestSilence;
-    const unseen = `Job/${name} has completed, but the operator has not observed the result of its Pod yet`;
-    if (!isSeen && scope.now < until) return { ...waiting(by, unseen, 'PodNotSeen'), wakeAt: until };
-    const message = `the container exited successfully, but its termination message does not contain ${task.says?.what}`;
-    return failure(scope, live, { ...complete, reason: 'JobResultMissing', message }, pods, by);
+    const isPodExitObserved = pods.some((pod) => isPodOwnedByJob(pod, live) && hasPodFinished(pod));
+    const waitUntil = Date.parse(complete.lastTransitionTime ?? '') + maxWatchDelayMs;
+    const notObservedMessage = `Job/${name} has completed, but the operator has not observed the result of its Pod yet`;
+    if (!isPodExitObserved && scope.now < waitUntil)
+      return { ...waitingObservation(involvedObject, notObservedMessage, 'PodNotSeen'), requeueAt: waitUntil };
+    const message = `the container exited successfully, but its termination message does not contain ${options.output?.description}`;
+    return observeFailedJob(scope, live, { ...complete, reason: 'JobResultMissing', message }, pods, involvedObject);
   }
-  if (complete !== undefined || (failed === undefined && isAnswered && hasSucceeded(live, pods))) {
-    const taught = task.learn?.(scope) ?? {};
-    const answers = task.says === undefined ? {} : { jobOutputs: { [task.id]: said } };
+  if (complete !== undefined || (failed === undefined && hasValidOutput && hasJobPodSucceeded(live, pods))) {
+    const successPatch = options.checkpointOnSuccess?.(scope) ?? {};
+    const outputPatch = options.output === undefined ? {} : { jobOutputs: { [options.id]: terminationOutput } };
     return {
-      ...succeeded(by),
-      learned: { ...taught, ...answers, jobs: { ...taught.jobs, [task.id]: wanted } },
-      ...keptMetadata(scope, child, live),
+      ...succeededObservation(involvedObject),
+      checkpointPatch: { ...successPatch, ...outputPatch, jobs: { ...successPatch.jobs, [options.id]: desired } },
+      ...repairJobMetadata(scope, resource, live),
     };
   }
-  if (failed !== undefined) return failure(scope, live, failed, pods, by);
-  const alone = pods.map((pod) => (isOfJob(pod, live) ? failedAlone(pod) : undefined)).find((end) => end !== undefined);
-  if (alone !== undefined)
-    return failure(scope, live, alone.at === undefined ? {} : { lastTransitionTime: alone.at }, pods, by);
-  const trouble = troubleIn(pods);
-  const kept = keptMetadata(scope, child, live);
+  if (failed !== undefined) return observeFailedJob(scope, live, failed, pods, involvedObject);
+  const containerFailure = pods
+    .map((pod) => (isPodOwnedByJob(pod, live) ? findMainContainerFailure(pod) : undefined))
+    .find((exit) => exit !== undefined);
+  if (containerFailure !== undefined)
+    return observeFailedJob(
+      scope,
+      live,
+      containerFailure.finishedAt === undefined ? {} : { lastTransitionTime: containerFailure.finishedAt },
+      pods,
+      involvedObject,
+    );
+  const podFailure = findPodFailure(pods);
+  const metadataRepair = repairJobMetadata(scope, resource, live);
   if (conditionOf(live, 'Suspended') !== undefined) {
     // Not ours to undo: a queue may hold it until there is room.
     const message =
       `Job/${name} was suspended by a user or a Job queueing controller. To resume it, run: ` +
       `kubectl patch job ${name} --type merge -p '{"spec":{"suspend":false}}'`;
-    return { is: 'progressing', settled: false, reason: 'JobSuspended', message, by, troubled: true, ...kept };
-  }
-  if (trouble !== undefined) {
     return {
-      is: 'progressing',
-      settled: false,
-      reason: trouble.reason,
-      message: `Job/${name} is blocked: ${trouble.message}`,
-      by: trouble.by,
-      since: trouble.since,
-      ...lasting(trouble, scope.now),
-      ...kept,
+      health: 'progressing',
+      completed: false,
+      reason: 'JobSuspended',
+      message,
+      involvedObject,
+      warning: true,
+      ...metadataRepair,
     };
   }
-  const missing = missingPods(scope, Builtin.Job, live, pods);
-  if (missing?.refusal !== undefined) {
-    const message = `Job/${name} cannot create its Pod: ${missing.refusal}`;
-    const { refusal: _, ...rest } = missing;
-    return { is: 'progressing', settled: false, message, by, ...notLetIn, ...rest, ...kept };
+  if (podFailure !== undefined) {
+    return {
+      health: 'progressing',
+      completed: false,
+      reason: podFailure.reason,
+      message: `Job/${name} is blocked: ${podFailure.message}`,
+      involvedObject: podFailure.involvedObject,
+      since: podFailure.since,
+      ...escalatePodFailure(podFailure, scope.now),
+      ...metadataRepair,
+    };
+  }
+  const missing = diagnoseMissingPods(scope, Builtin.Job, live, pods);
+  if (missing?.denialMessage !== undefined) {
+    const message = `Job/${name} cannot create its Pod: ${missing.denialMessage}`;
+    const { denialMessage: _, ...rest } = missing;
+    return {
+      health: 'progressing',
+      completed: false,
+      message,
+      involvedObject,
+      ...podAdmissionDenied,
+      ...rest,
+      ...metadataRepair,
+    };
   }
   return {
-    is: 'progressing',
-    settled: false,
-    by,
-    ...jobProgress(scope, live, pods, task.isMigration === true),
+    health: 'progressing',
+    completed: false,
+    involvedObject,
+    ...describeRunningJob(scope, live, pods, options.isMigration === true),
     ...missing,
-    ...kept,
+    ...metadataRepair,
   };
 }
 
@@ -280,45 +352,60 @@ function look<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, wa
  * The Job, which is for something else than what is wanted, if it is ours. One that has ended on a database that was replaced
  * since says nothing about the one that is there.
  */
-function otherRun<Spec>(
-  scope: Scope<Spec>,
-  child: Child<Spec>,
+function findSupersedingJob<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
   live: KubeObject,
   pods: readonly KubeObject[],
-  wanted: Key,
+  desired: JobInputs,
 ): KubeObject | undefined {
-  if (!isOwn(live, objectFor(scope, child, child.id))) return undefined;
-  const { database } = parseKey(live.metadata.annotations?.[Annotation.key]) ?? {};
-  const isElsewhere = database !== undefined && wanted['database'] !== undefined && database !== wanted['database'];
-  const isOver = hasFinished(live) || hasSucceeded(live, pods);
-  return isElsewhere && isOver ? undefined : live;
+  if (!isOwned(live, buildManagedObject(scope, resource, resource.id))) return undefined;
+  const { database } = parseJobInputs(live.metadata.annotations?.[Annotation.key]) ?? {};
+  const isForOtherDatabase =
+    database !== undefined && desired['database'] !== undefined && database !== desired['database'];
+  const isFinished = isJobFinished(live) || hasJobPodSucceeded(live, pods);
+  return isForOtherDatabase && isFinished ? undefined : live;
 }
 
-function whyToRun(recorded: Key | undefined, changed: readonly string[]): string {
+function describeRunReason(recorded: JobInputs | undefined, changed: readonly string[]): string {
   if (recorded === undefined) return 'no successful run of the Job is recorded';
   if (changed.length > 0) return `its inputs have changed (${changed.join(', ')})`;
-  return isOutlived(recorded)
+  return isInvalidatedForNewData(recorded)
     ? 'the data was replaced or restored after the Job last ran'
     : 'another run of the Job was started after the last successful run';
 }
 
-function succeeded(by: Finding['by']): Finding {
-  return { is: 'ready', settled: true, reason: 'Succeeded', message: `Job/${by.name} has succeeded`, by };
+function succeededObservation(involvedObject: Observation['involvedObject']): Observation {
+  return {
+    health: 'ready',
+    completed: true,
+    reason: 'Succeeded',
+    message: `Job/${involvedObject.name} has succeeded`,
+    involvedObject,
+  };
 }
 
-export function waiting(by: Finding['by'], message: string, reason: string): Finding {
-  return { is: 'progressing', settled: false, reason, message, by };
+export function waitingObservation(
+  involvedObject: Observation['involvedObject'],
+  message: string,
+  reason: string,
+): Observation {
+  return { health: 'progressing', completed: false, reason, message, involvedObject };
 }
 
 /** Labels and ownership of a Job are kept like those of any child; its spec is never sent again. */
-function keptMetadata<Spec>(scope: Scope<Spec>, child: Child<Spec>, live: KubeObject | undefined): Partial<Finding> {
+function repairJobMetadata<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  live: KubeObject | undefined,
+): Partial<Observation> {
   if (live === undefined || live.metadata.deletionTimestamp !== undefined) return {};
-  const object = objectFor(scope, child, child.id);
-  if (!isOwn(live, object)) return {};
-  const difference = differenceIn(live, object);
+  const object = buildManagedObject(scope, resource, resource.id);
+  if (!isOwned(live, object)) return {};
+  const difference = findObjectDifference(live, object);
   if (difference === undefined) return {};
   const patch = metadataPatch(live, object);
-  const { due } = broughtBack(scope, live, {
+  const { action } = revertDrift(scope, live, {
     verb: 'patch',
     type: Builtin.Job,
     ref: refOf(live),
@@ -326,36 +413,41 @@ function keptMetadata<Spec>(scope: Scope<Spec>, child: Child<Spec>, live: KubeOb
     ...difference,
   });
   // A Job that did its work is done, whatever is written on it.
-  return due === undefined ? {} : { due };
+  return action === undefined ? {} : { action };
 }
 
 /** Milliseconds after which a watch that says nothing has been begun anew, and has told what it missed. */
-const longestSilence = 120_000;
+const maxWatchDelayMs = 120_000;
 
 /** By which meshes put no proxy into a Pod: beside one, a Job would never end. */
-const outOfMesh = {
+const serviceMeshOptOut = {
   labels: { 'sidecar.istio.io/inject': 'false', 'kuma.io/sidecar-injection': 'disabled' },
   annotations: { 'linkerd.io/inject': 'disabled' },
 };
 
-function manifest<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>, key: Key): KubeObject {
-  const asked = scope.asked('retry');
-  const before = scope.attempts[task.id];
-  const attempt = before?.key === keyText(key) ? before.failures + 1 : 1;
-  const object = objectFor(scope, child, task.id);
+function buildJobManifest<Spec>(
+  scope: RenderContext<Spec>,
+  options: JobOptions<Spec>,
+  resource: ManagedResource<Spec>,
+  inputs: JobInputs,
+): KubeObject {
+  const retryNonce = scope.pendingRequest('retry');
+  const previous = scope.attempts[options.id];
+  const attempt = previous?.key === serializeJobInputs(inputs) ? previous.failures + 1 : 1;
+  const object = buildManagedObject(scope, resource, options.id);
   const { metadata } = object;
-  const [program, patient] = [task.program(scope), patientVariables(scope)];
-  const protection = task.isMigration === true ? migrationPod : undefined;
-  const env = patient && { env: { ...patient, ...program.env } };
+  const [container, timeoutEnv] = [options.container(scope), jobDatabaseTimeoutEnv(scope)];
+  const protection = options.isMigration === true ? migrationPodSettings : undefined;
+  const env = timeoutEnv && { env: { ...timeoutEnv, ...container.env } };
   return {
     ...object,
     metadata: {
       ...metadata,
       annotations: {
         ...metadata.annotations,
-        [Annotation.key]: keyText(key),
+        [Annotation.key]: serializeJobInputs(inputs),
         [Annotation.attempt]: String(attempt),
-        ...(asked === undefined ? {} : { [Annotation.retriedFor]: asked }),
+        ...(retryNonce === undefined ? {} : { [Annotation.retriedFor]: retryNonce }),
       },
     },
     spec: {
@@ -367,16 +459,16 @@ function manifest<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>
       template: {
         metadata: {
           labels: {
-            ...selectorFor(scope, task.id),
+            ...selectorLabels(scope, options.id),
             [Label.managedBy]: MANAGED_BY,
-            ...outOfMesh.labels,
+            ...serviceMeshOptOut.labels,
             ...protection?.labels,
           },
-          annotations: { ...outOfMesh.annotations, ...protection?.annotations },
+          annotations: { ...serviceMeshOptOut.annotations, ...protection?.annotations },
         },
-        spec: directPod(
+        spec: restrictedPodSpec(
           scope,
-          { placement: scope.cr.spec as Placement, ...program, ...env, ...protection?.program },
+          { scheduling: scope.cr.spec as PodScheduling, ...container, ...env, ...protection?.container },
           'Never',
         ),
       },
@@ -385,8 +477,10 @@ function manifest<Spec>(scope: Scope<Spec>, task: Task<Spec>, child: Child<Spec>
 }
 
 /** All that is ever asked of a Job: not how many of its Pods do what, nor that it is about to be complete. */
-export function standingOf({ metadata, ...job }: KubeObject): unknown {
+export function jobFingerprint({ metadata, ...job }: KubeObject): unknown {
   const { conditions = [] } = (job['status'] ?? {}) as JobStatus;
-  const asked = conditions.filter(({ type }) => type === 'Complete' || type === 'Failed' || type === 'Suspended');
-  return [{ ...metadata, resourceVersion: '' }, asked];
+  const relevantConditions = conditions.filter(
+    ({ type }) => type === 'Complete' || type === 'Failed' || type === 'Suspended',
+  );
+  return [{ ...metadata, resourceVersion: '' }, relevantConditions];
 }

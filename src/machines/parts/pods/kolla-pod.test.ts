@@ -1,29 +1,32 @@
 import { describe, expect, it } from 'vitest';
-import { scopeWith } from '../../../../test/support/scope.ts';
-import type { Text } from '../../engine/text.ts';
-import { kollaFiles, kollaPod, type KollaPod, type KollaProgram } from './kolla-pod.ts';
+import { createRenderContext } from '../../../../test/support/scope.ts';
+import type { SecretTemplate } from '../../engine/text.ts';
+import { kollaConfigFiles, kollaPodSpec, type KollaPodOptions, type KollaContainer } from './kolla-pod.ts';
 
-const compute: KollaProgram = {
+const compute: KollaContainer = {
   name: 'compute',
   image: 'compute:1',
   command: ['compute', '--config-file', '/etc/x.conf'],
   files: [{ key: 'x.conf', dest: '/etc/x.conf', owner: 'nova' }],
-  owned: { '/var/lib/x': 'nova:nova' },
-  env: { OS_DEFAULT__HOST: { of: 'spec.nodeName' } },
+  directoryOwners: { '/var/lib/x': 'nova:nova' },
+  env: { OS_DEFAULT__HOST: { fieldPath: 'spec.nodeName' } },
   privileged: true,
-  mounts: [{ at: '/lib/modules', readOnly: true }, { at: '/run/netns', shared: true }, { at: '/run/x' }],
+  mounts: [{ path: '/lib/modules', readOnly: true }, { path: '/run/netns', shared: true }, { path: '/run/x' }],
 };
-const server: KollaProgram = {
+const server: KollaContainer = {
   name: 'server',
   image: 'server:1',
   command: ['server'],
-  mounts: [{ at: '/run/x' }, { at: '/run/y', empty: true }],
+  mounts: [{ path: '/run/x' }, { path: '/run/y', empty: true }],
 };
 const nodeSelector = { 'openstack.k8s.io/compute': 'ns.a' };
-const pod = (more: Partial<KollaPod> = {}) =>
-  kollaPod(scopeWith(), { programs: [compute, server], nodeSelector, ...more });
-const configOf = (program: KollaProgram) =>
-  JSON.parse((kollaFiles([program])[`${program.name}.json`] as Text).join('')) as Record<string, unknown>;
+const pod = (overrides: Partial<KollaPodOptions> = {}) =>
+  kollaPodSpec(createRenderContext(), { containers: [compute, server], nodeSelector, ...overrides });
+const configOf = (container: KollaContainer) =>
+  JSON.parse((kollaConfigFiles([container])[`${container.name}.json`] as SecretTemplate).join('')) as Record<
+    string,
+    unknown
+  >;
 
 describe('config.json', () => {
   it('has the keys that Kolla knows, and no others', () => {
@@ -39,8 +42,8 @@ describe('config.json', () => {
 
   it.each(['a b', '"a"', '$HOME', 'a;b', 'a|b', '*', 'a?', '[a]', '~', ''])(
     'takes %j for no word of a command: nothing reads quotes, and patterns are expanded',
-    (word) => {
-      expect(() => kollaFiles([{ ...server, command: ['server', word] }])).toThrow('kolla_start');
+    (argument) => {
+      expect(() => kollaConfigFiles([{ ...server, command: ['server', argument] }])).toThrow('kolla_start');
     },
   );
 });
@@ -55,7 +58,7 @@ describe('a Pod in Kolla mode', () => {
       nodeSelector,
     });
     expect(pod()).not.toHaveProperty('hostPID');
-    expect(pod({ host: 'everything' })).toMatchObject({ hostPID: true, hostIPC: true });
+    expect(pod({ hostNamespaces: 'everything' })).toMatchObject({ hostPID: true, hostIPC: true });
   });
 
   it('is privileged where a program has to be, and never read-only', () => {
@@ -75,8 +78,8 @@ describe('a Pod in Kolla mode', () => {
   });
 
   it('shows each container its own keys of the Secret', () => {
-    const of = (name: string) => pod().volumes?.find((volume) => volume.name === name)?.secret;
-    expect(of('compute-config')).toEqual({
+    const secretVolume = (name: string) => pod().volumes?.find((volume) => volume.name === name)?.secret;
+    expect(secretVolume('compute-config')).toEqual({
       secretName: 'a-config',
       defaultMode: 0o400,
       items: [
@@ -84,7 +87,7 @@ describe('a Pod in Kolla mode', () => {
         { key: 'x.conf', path: 'x.conf' },
       ],
     });
-    expect(of('server-config')?.items).toEqual([{ key: 'server.json', path: 'config.json' }]);
+    expect(secretVolume('server-config')?.items).toEqual([{ key: 'server.json', path: 'config.json' }]);
     expect(pod().containers[1]?.volumeMounts?.[0]).toEqual({
       name: 'server-config',
       mountPath: '/var/lib/kolla/config_files',
@@ -108,10 +111,10 @@ describe('a Pod in Kolla mode', () => {
   });
 
   it('is prepared by scripts as root that cannot become more', () => {
-    const before = [
-      { name: 'first', image: 'x:1', script: 'true', env: { A: 'b' }, mounts: [{ at: '/run/x' } as const] },
+    const initContainers = [
+      { name: 'first', image: 'x:1', script: 'true', env: { A: 'b' }, mounts: [{ path: '/run/x' } as const] },
     ];
-    expect(pod({ before }).initContainers).toEqual([
+    expect(pod({ initContainers }).initContainers).toEqual([
       {
         name: 'first',
         image: 'x:1',

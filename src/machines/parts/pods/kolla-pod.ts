@@ -1,13 +1,13 @@
 import type { V1Container, V1EnvVar, V1PodSpec, V1Probe, V1Toleration, V1Volume } from '@kubernetes/client-node';
-import type { Files } from '../../engine/child.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { little, resourcesFor, type Requests } from './pod-spec.ts';
+import type { FileTemplates } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import { minimalResourceRequests, containerResourcesFor, type ResourceRequests } from './pod-spec.ts';
 
 /**
  * A program in one of Kolla's images, run in *Kolla mode*: `kolla_start` of the image copies files to their places, sets
  * owners, and becomes the command. For parts that need root on a node; everything else is a `directPod`.
  */
-export interface KollaProgram {
+export interface KollaContainer {
   /** The container; `<name>.json` of the Secret `-config` is its config.json. */
   readonly name: string;
   readonly image: string;
@@ -15,13 +15,13 @@ export interface KollaProgram {
   readonly command: readonly string[];
   readonly files?: readonly KollaFile[];
   /** Directories that have to belong to somebody: path → `user:group`. */
-  readonly owned?: Readonly<Record<string, string>>;
-  readonly env?: Readonly<Record<string, NodeValue>>;
-  readonly mounts: readonly NodeMount[];
+  readonly directoryOwners?: Readonly<Record<string, string>>;
+  readonly env?: Readonly<Record<string, KollaEnvValue>>;
+  readonly mounts: readonly HostMount[];
   readonly privileged?: true;
   readonly readiness?: V1Probe;
   readonly liveness?: V1Probe;
-  readonly requests?: Partial<Requests>;
+  readonly requests?: Partial<ResourceRequests>;
 }
 
 /** A key of the Secret `-config`, and where the program reads it; nobody but its owner can. */
@@ -32,76 +32,83 @@ export interface KollaFile {
 }
 
 /** A text, or what only the node knows. */
-export type NodeValue = string | { readonly of: 'spec.nodeName' | 'status.hostIP' };
+export type KollaEnvValue = string | { readonly fieldPath: 'spec.nodeName' | 'status.hostIP' };
 
 /** A directory of the node, at the same path in the container; or a fresh one. */
-export type NodeMount =
+export type HostMount =
   | {
-      readonly at: string;
+      readonly path: string;
       readonly readOnly?: true;
       /** Mounts made in it are seen on both sides. */ readonly shared?: true;
     }
-  | { readonly at: string; readonly empty: true };
+  | { readonly path: string; readonly empty: true };
 
 /** What has to be so before the programs start: a script, as root, in an image that has its tools. */
-export interface Preparation {
+export interface KollaInitContainer {
   readonly name: string;
   readonly image: string;
   readonly script: string;
-  readonly env?: Readonly<Record<string, NodeValue>>;
-  readonly mounts: readonly NodeMount[];
+  readonly env?: Readonly<Record<string, KollaEnvValue>>;
+  readonly mounts: readonly HostMount[];
   readonly privileged?: true;
 }
 
-export interface KollaPod {
-  readonly programs: readonly KollaProgram[];
-  readonly before?: readonly Preparation[];
+export interface KollaPodOptions {
+  readonly containers: readonly KollaContainer[];
+  readonly initContainers?: readonly KollaInitContainer[];
   readonly nodeSelector: Readonly<Record<string, string>>;
   readonly tolerations?: readonly object[] | undefined;
   /** Processes and shared memory of the node, too. */
-  readonly host?: 'network' | 'everything';
+  readonly hostNamespaces?: 'network' | 'everything';
 }
 
 /** A Pod on the network of its node. It has no API token, and of the Secret `-config` each container sees its own keys only. */
-export function kollaPod<Spec>(scope: Scope<Spec>, pod: KollaPod): V1PodSpec {
-  const { programs, before = [], host = 'network' } = pod;
+export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOptions): V1PodSpec {
+  const { containers, initContainers = [], hostNamespaces = 'network' } = pod;
   const volumes = new Map<string, V1Volume>();
-  for (const { mounts } of [...programs, ...before]) {
+  for (const { mounts } of [...containers, ...initContainers]) {
     for (const mount of mounts) volumes.set(volumeName(mount), volumeFor(mount));
   }
-  for (const program of programs) volumes.set(configName(program), configVolume(scope, program));
+  for (const container of containers) volumes.set(configName(container), configVolume(scope, container));
   return {
     restartPolicy: 'Always',
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     hostNetwork: true,
     dnsPolicy: 'ClusterFirstWithHostNet',
-    ...(host === 'everything' ? { hostPID: true, hostIPC: true } : {}),
+    ...(hostNamespaces === 'everything' ? { hostPID: true, hostIPC: true } : {}),
     terminationGracePeriodSeconds: 30,
     securityContext: { seccompProfile: { type: 'RuntimeDefault' } },
     ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),
     nodeSelector: pod.nodeSelector,
     ...(pod.tolerations === undefined ? {} : { tolerations: pod.tolerations as V1Toleration[] }),
-    ...(before.length === 0 ? {} : { initContainers: before.map((one) => preparing(scope, one)) }),
-    containers: programs.map((program) => running(scope, program)),
+    ...(initContainers.length === 0
+      ? {}
+      : { initContainers: initContainers.map((initContainer) => buildInitContainer(scope, initContainer)) }),
+    containers: containers.map((container) => buildContainer(scope, container)),
     volumes: [...volumes.values()],
   };
 }
 
 /** The config.json of each program, for the Secret `-config`. */
-export function kollaFiles(programs: readonly KollaProgram[]): Files {
+export function kollaConfigFiles(containers: readonly KollaContainer[]): FileTemplates {
   return Object.fromEntries(
-    programs.map((program) => [`${program.name}.json`, [`${JSON.stringify(configOf(program), undefined, 2)}\n`]]),
+    containers.map((container) => [
+      `${container.name}.json`,
+      [`${JSON.stringify(buildKollaConfig(container), undefined, 2)}\n`],
+    ]),
   );
 }
 
 const configDirectory = '/var/lib/kolla/config_files';
 
 /** Only keys that Kolla's set_configs knows: it ends on any other. */
-function configOf({ command, files = [], owned = {} }: KollaProgram): object {
-  const bad = command.find((word) => !/^[-A-Za-z0-9_./:=,@%+]+$/.test(word));
-  if (bad !== undefined)
-    throw new Error(`The command argument '${bad}' contains characters that kolla_start cannot pass to the process`);
+function buildKollaConfig({ command, files = [], directoryOwners = {} }: KollaContainer): object {
+  const invalidArgument = command.find((argument) => !/^[-A-Za-z0-9_./:=,@%+]+$/.test(argument));
+  if (invalidArgument !== undefined)
+    throw new Error(
+      `The command argument '${invalidArgument}' contains characters that kolla_start cannot pass to the process`,
+    );
   return {
     command: command.join(' '),
     config_files: files.map(({ key, dest, owner }) => ({
@@ -110,81 +117,86 @@ function configOf({ command, files = [], owned = {} }: KollaProgram): object {
       owner,
       perm: '0600',
     })),
-    permissions: Object.entries(owned).map(([path, owner]) => ({ path, owner })),
+    permissions: Object.entries(directoryOwners).map(([path, owner]) => ({ path, owner })),
   };
 }
 
-function running<Spec>(scope: Scope<Spec>, program: KollaProgram): V1Container {
+function buildContainer<Spec>(scope: RenderContext<Spec>, container: KollaContainer): V1Container {
   return {
-    name: program.name,
-    image: program.image,
-    env: Object.entries({ KOLLA_CONFIG_STRATEGY: 'COPY_ALWAYS', ...program.env }).map(variable),
-    ...resourcesFor(program),
+    name: container.name,
+    image: container.image,
+    env: Object.entries({ KOLLA_CONFIG_STRATEGY: 'COPY_ALWAYS', ...container.env }).map(toEnvVar),
+    ...containerResourcesFor(container),
     // It starts as the image says, becomes root by sudo, and writes into its own root: no more can be taken away.
-    ...(program.privileged === true ? { securityContext: { privileged: true } } : {}),
-    ...(program.readiness === undefined ? {} : { readinessProbe: program.readiness }),
-    ...(program.liveness === undefined ? {} : { livenessProbe: program.liveness }),
+    ...(container.privileged === true ? { securityContext: { privileged: true } } : {}),
+    ...(container.readiness === undefined ? {} : { readinessProbe: container.readiness }),
+    ...(container.liveness === undefined ? {} : { livenessProbe: container.liveness }),
     terminationMessagePolicy: 'FallbackToLogsOnError',
     volumeMounts: [
-      { name: configName(program), mountPath: configDirectory, readOnly: true },
-      ...program.mounts.map(mounted),
+      { name: configName(container), mountPath: configDirectory, readOnly: true },
+      ...container.mounts.map(toVolumeMount),
     ],
   };
 }
 
-function preparing<Spec>(
-  scope: Scope<Spec>,
-  { name, image, script, env = {}, mounts, privileged }: Preparation,
+function buildInitContainer<Spec>(
+  scope: RenderContext<Spec>,
+  { name, image, script, env = {}, mounts, privileged }: KollaInitContainer,
 ): V1Container {
   return {
     name,
     image,
     command: ['sh', '-ec', script],
-    env: Object.entries(env).map(variable),
-    ...resourcesFor({ requests: little }),
+    env: Object.entries(env).map(toEnvVar),
+    ...containerResourcesFor({ requests: minimalResourceRequests }),
     securityContext: {
       runAsUser: 0,
       readOnlyRootFilesystem: true,
       ...(privileged === true ? { privileged } : { allowPrivilegeEscalation: false }),
     },
     terminationMessagePolicy: 'FallbackToLogsOnError',
-    volumeMounts: mounts.map(mounted),
+    volumeMounts: mounts.map(toVolumeMount),
   };
 }
 
-function variable([name, value]: [string, NodeValue]): V1EnvVar {
-  return typeof value === 'string' ? { name, value } : { name, valueFrom: { fieldRef: { fieldPath: value.of } } };
+function toEnvVar([name, value]: [string, KollaEnvValue]): V1EnvVar {
+  return typeof value === 'string'
+    ? { name, value }
+    : { name, valueFrom: { fieldRef: { fieldPath: value.fieldPath } } };
 }
 
-function configName({ name }: KollaProgram): string {
+function configName({ name }: KollaContainer): string {
   return `${name}-config`;
 }
 
-function configVolume<Spec>(scope: Scope<Spec>, program: KollaProgram): V1Volume {
+function configVolume<Spec>(scope: RenderContext<Spec>, container: KollaContainer): V1Volume {
   const items = [
-    { key: `${program.name}.json`, path: 'config.json' },
-    ...(program.files ?? []).map(({ key }) => ({ key, path: key })),
+    { key: `${container.name}.json`, path: 'config.json' },
+    ...(container.files ?? []).map(({ key }) => ({ key, path: key })),
   ];
-  return { name: configName(program), secret: { secretName: childName(scope, 'config'), defaultMode: 0o400, items } };
+  return {
+    name: configName(container),
+    secret: { secretName: managedResourceName(scope, 'config'), defaultMode: 0o400, items },
+  };
 }
 
-function mounted(mount: NodeMount) {
+function toVolumeMount(mount: HostMount) {
   return {
     name: volumeName(mount),
-    mountPath: mount.at,
+    mountPath: mount.path,
     ...('readOnly' in mount ? { readOnly: true } : {}),
     ...('shared' in mount ? { mountPropagation: 'Bidirectional' } : {}),
   };
 }
 
 /** `/run/openvswitch` → `run-openvswitch`. */
-function volumeName({ at }: NodeMount): string {
-  return at.slice(1).replaceAll('/', '-');
+function volumeName({ path }: HostMount): string {
+  return path.slice(1).replaceAll('/', '-');
 }
 
-function volumeFor(mount: NodeMount): V1Volume {
+function volumeFor(mount: HostMount): V1Volume {
   const name = volumeName(mount);
   if ('empty' in mount) return { name, emptyDir: {} };
   // Made also where it is only read: a kernel without modules has no /lib/modules.
-  return { name, hostPath: { path: mount.at, type: 'DirectoryOrCreate' } };
+  return { name, hostPath: { path: mount.path, type: 'DirectoryOrCreate' } };
 }

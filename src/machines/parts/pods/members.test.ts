@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { numbersIn } from '../../../../test/support/messages.ts';
 import type { KubeObject } from '../../../kube/object.ts';
-import { membersNow, membersState, replicasNow, type Cluster } from './members.ts';
-import { statefulSetState } from './rollout.ts';
+import { nextMemberCount, clusterRolloutStatus, nextClusterReplicas, type QuorumClusterState } from './members.ts';
+import { statefulSetRolloutStatus } from './rollout.ts';
 
-type How = 'answers' | 'lost' | 'out of sight' | 'coming back' | 'has no room';
+type MemberState = 'answers' | 'lost' | 'out of sight' | 'coming back' | 'has no room';
 
-const statuses: Readonly<Record<How, object>> = {
+const statuses: Readonly<Record<MemberState, object>> = {
   answers: { containerStatuses: [{ name: 'server', ready: true, state: { running: {} } }] },
   lost: {
     conditions: [{ type: 'Ready', status: 'False', lastTransitionTime: '2030-01-01T00:00:00Z' }],
@@ -21,12 +21,12 @@ const statuses: Readonly<Record<How, object>> = {
   'has no room': { conditions: [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }] },
 };
 
-function pod(ordinal: number, how: How): KubeObject {
+function pod(ordinal: number, state: MemberState): KubeObject {
   const labels = { 'controller-revision-hash': 'now' };
-  return { apiVersion: 'v1', kind: 'Pod', metadata: { name: `m-${ordinal}`, labels }, status: statuses[how] };
+  return { apiVersion: 'v1', kind: 'Pod', metadata: { name: `m-${ordinal}`, labels }, status: statuses[state] };
 }
 
-function set(replicas: number, type = 'OnDelete'): KubeObject {
+function statefulSet(replicas: number, type = 'OnDelete'): KubeObject {
   const counts = { replicas, readyReplicas: replicas, updatedReplicas: replicas };
   return {
     apiVersion: 'apps/v1',
@@ -37,77 +37,122 @@ function set(replicas: number, type = 'OnDelete'): KubeObject {
   };
 }
 
-function cluster(hows: readonly How[], rest: Partial<Cluster>): Cluster {
-  const pods = hows.map((how, ordinal) => pod(ordinal, how));
-  const history = { recorded: undefined, claims: () => hows.length, holdsData: () => true };
-  return { ...history, live: set(hows.length), pods, wanted: 3, told: () => undefined, leaving: 'by itself', ...rest };
+function cluster(states: readonly MemberState[], rest: Partial<QuorumClusterState>): QuorumClusterState {
+  const pods = states.map((state, ordinal) => pod(ordinal, state));
+  const history = { recorded: undefined, claims: () => states.length, holdsData: () => true };
+  return {
+    ...history,
+    live: statefulSet(states.length),
+    pods,
+    desired: 3,
+    publishedCount: () => undefined,
+    scaleDownMode: 'by itself',
+    ...rest,
+  };
 }
 
 describe('A cluster', () => {
   const two = (): number => 2;
-  const [well, lost, back, idle] = ['answers', 'lost', 'coming back', 'has no room'] as const;
+  const [ready, lost, restarting, unschedulable] = ['answers', 'lost', 'coming back', 'has no room'] as const;
 
   it.each([
-    { what: 'grows out of one that is a member', of: [well], members: 3, replicas: 3 },
+    { what: 'grows out of one that is a member', of: [ready], members: 3, replicas: 3 },
     {
       what: 'is one as long as the first is alone',
-      of: [well],
-      live: set(1, 'RollingUpdate'),
+      of: [ready],
+      live: statefulSet(1, 'RollingUpdate'),
       members: 1,
       replicas: 1,
     },
-    { what: 'tells the last one to leave, and lets it', of: [well, well, well], wanted: 1, members: 2, replicas: 3 },
-    { what: 'takes away who has left', of: [well, well, lost], wanted: 1, told: two, members: 2, replicas: 2 },
+    {
+      what: 'tells the last one to leave, and lets it',
+      of: [ready, ready, ready],
+      desired: 1,
+      members: 2,
+      replicas: 3,
+    },
+    {
+      what: 'takes away who has left',
+      of: [ready, ready, lost],
+      desired: 1,
+      publishedCount: two,
+      members: 2,
+      replicas: 2,
+    },
     {
       what: 'takes nobody for gone who is out of sight',
-      of: [well, well, 'out of sight' as const],
-      wanted: 1,
-      told: two,
+      of: [ready, ready, 'out of sight' as const],
+      desired: 1,
+      publishedCount: two,
       members: 2,
       replicas: 3,
     },
-    { what: 'takes nobody away who was not told', of: [well, well, lost], wanted: 1, members: 2, replicas: 3 },
+    { what: 'takes nobody away who was not told', of: [ready, ready, lost], desired: 1, members: 2, replicas: 3 },
     {
       what: 'calls nobody back who was told, though another is lost',
-      of: [well, lost, lost],
-      wanted: 1,
-      told: two,
+      of: [ready, lost, lost],
+      desired: 1,
+      publishedCount: two,
       members: 2,
       replicas: 3,
     },
-    { what: 'tells nobody to leave while another is away', of: [lost, well, well], wanted: 1, members: 3, replicas: 3 },
-    { what: 'does not forget who was lost and comes back', of: [well, back, back], wanted: 1, members: 3, replicas: 3 },
-    { what: 'gives up who found no place', of: [well, idle, idle], wanted: 1, told: two, members: 1, replicas: 2 },
+    {
+      what: 'tells nobody to leave while another is away',
+      of: [lost, ready, ready],
+      desired: 1,
+      members: 3,
+      replicas: 3,
+    },
+    {
+      what: 'does not forget who was lost and comes back',
+      of: [ready, restarting, restarting],
+      desired: 1,
+      members: 3,
+      replicas: 3,
+    },
+    {
+      what: 'gives up who found no place',
+      of: [ready, unschedulable, unschedulable],
+      desired: 1,
+      publishedCount: two,
+      members: 1,
+      replicas: 2,
+    },
     {
       what: 'whose set is gone is as large as it was, though Pods are gone too',
-      of: [well],
+      of: [ready],
       live: undefined,
-      told: () => 3,
+      publishedCount: () => 3,
       members: 3,
       replicas: 3,
     },
   ])('$what', ({ what: _, of, members, replicas, ...rest }) => {
-    const found = cluster(of, rest);
-    expect({ members: membersNow(found), replicas: replicasNow(found) }).toEqual({ members, replicas });
+    const observed = cluster(of, rest);
+    expect({ members: nextMemberCount(observed), replicas: nextClusterReplicas(observed) }).toEqual({
+      members,
+      replicas,
+    });
   });
 
   it('is not complete while it is to have more members, or fewer', () => {
-    const { complete, message } = membersState(set(1), [pod(0, well)], 3);
+    const { complete, message } = clusterRolloutStatus(statefulSet(1), [pod(0, ready)], 3);
     expect({ complete, counts: numbersIn(message) }).toEqual({ complete: false, counts: [1, 1, 3] });
-    expect(membersState(set(1), [pod(0, well)], 1)).toMatchObject({ complete: true, rolling: false });
+    expect(clusterRolloutStatus(statefulSet(1), [pod(0, ready)], 1)).toMatchObject({ complete: true, rolling: false });
   });
 
   it('counts all that answer while one ends, though it was changed long ago', () => {
-    const live = set(3);
+    const live = statefulSet(3);
     live['status'] = { ...(live['status'] as object), currentRevision: 'first', readyReplicas: 2, updatedReplicas: 2 };
-    expect(numbersIn(membersState(live, [pod(0, well), pod(1, well), pod(2, lost)], 3).message)).toEqual([2, 3]);
+    expect(numbersIn(clusterRolloutStatus(live, [pod(0, ready), pod(1, ready), pod(2, lost)], 3).message)).toEqual([
+      2, 3,
+    ]);
   });
 
   it('says that it has no majority', () => {
-    const live = set(3);
+    const live = statefulSet(3);
     live['status'] = { ...(live['status'] as object), readyReplicas: 1 };
-    const { message } = membersState(live, [pod(0, well), pod(1, lost), pod(2, lost)], 3);
+    const { message } = clusterRolloutStatus(live, [pod(0, ready), pod(1, lost), pod(2, lost)], 3);
     expect(numbersIn(message)).toEqual([1, 3]);
-    expect(message).not.toBe(statefulSetState(live).message);
+    expect(message).not.toBe(statefulSetRolloutStatus(live).message);
   });
 });

@@ -1,7 +1,14 @@
 import type { KubeObject } from '../../../kube/object.ts';
-import { ForeignLabel } from '../../engine/annotations.ts';
-import { hasStarted, isReady, isUnheard, timesOf, troubleIn, type Trouble } from './pods.ts';
-import { type Counts, type Rollout, statefulSetState, wantedReplicas } from './rollout.ts';
+import { KubernetesLabel } from '../../engine/annotations.ts';
+import {
+  hasAnyPodStarted,
+  isPodReady,
+  isNodeUnreachable,
+  podReadinessTimes,
+  findPodFailure,
+  type PodFailure,
+} from './pods.ts';
+import { type WorkloadStatus, type RolloutStatus, statefulSetRolloutStatus, specReplicas } from './rollout.ts';
 
 /**
  * Members of a cluster that only most of them keep alive. So one at a time is replaced, added to, or taken away, and only
@@ -9,15 +16,15 @@ import { type Counts, type Rollout, statefulSetState, wantedReplicas } from './r
  */
 
 /** A cluster as it is, and as it is wanted. */
-export interface Cluster {
+export interface QuorumClusterState {
   readonly live: KubeObject | undefined;
   readonly pods: readonly KubeObject[];
   /** How many there are to be in the end. */
-  readonly wanted: number;
+  readonly desired: number;
   /** How many they were last told to be, and the only one who knows how many have data where there is no set. */
-  readonly told: () => number | undefined;
+  readonly publishedCount: () => number | undefined;
   /** Who is told that it is one too many takes its leave of the others first, and answers nobody when it has. */
-  readonly leaving: 'by itself' | undefined;
+  readonly scaleDownMode: 'by itself' | undefined;
   /** The member count in the checkpoint. Only the operator's own scale-down lowers it. */
   readonly recorded: number | undefined;
   /** The highest ordinal that has a PVC, plus one. */
@@ -30,85 +37,85 @@ export interface Cluster {
  * How many there are to be now. More are made once those that are there are as wanted now: the first may have to become a
  * cluster before. One at a time leaves, from the last.
  */
-export function replicasNow(cluster: Cluster): number {
-  const { live, pods, wanted, told, leaving } = cluster;
-  const now = currentSize(cluster);
-  if (now === 0 || wanted === 0) return wanted;
+export function nextClusterReplicas(cluster: QuorumClusterState): number {
+  const { live, pods, desired, publishedCount, scaleDownMode } = cluster;
+  const size = currentClusterSize(cluster);
+  if (size === 0 || desired === 0) return desired;
   // Any member can have the newest data, so all of them start before the size changes.
-  if (now === wanted || now > liveReplicas(cluster)) return now;
-  if (wanted > now) return isSettled(live, pods, answers) ? wanted : now;
-  const last = memberAt(pods, now - 1);
+  if (size === desired || size > liveReplicas(cluster)) return size;
+  if (desired > size) return isStable(live, pods, isServing) ? desired : size;
+  const last = memberAt(pods, size - 1);
   // One that is out of sight may not have heard that it is to leave.
-  const mayBelong = last !== undefined && (isReady(last) || isUnheard(last));
-  const stays = leaving === 'by itself' && ((told() ?? now) >= now || mayBelong);
-  return mayLeave(cluster, now - 1) && !stays ? now - 1 : now;
+  const mayBeMember = last !== undefined && (isPodReady(last) || isNodeUnreachable(last));
+  const mustStay = scaleDownMode === 'by itself' && ((publishedCount() ?? size) >= size || mayBeMember);
+  return canRemoveMember(cluster, size - 1) && !mustStay ? size - 1 : size;
 }
 
 /** Returns the number of members that the cluster has, including stopped ones. Returns 0 for a new cluster. */
-export function currentSize(cluster: Cluster): number {
-  const { pods, told, recorded = 0, claims } = cluster;
+export function currentClusterSize(cluster: QuorumClusterState): number {
+  const { pods, publishedCount, recorded = 0, claims } = cluster;
   const replicas = liveReplicas(cluster);
   if (replicas > 0) return Math.max(replicas, recorded);
-  return Math.max(told() ?? 0, recorded) || Math.max(pods.length, claims());
+  return Math.max(publishedCount() ?? 0, recorded) || Math.max(pods.length, claims());
 }
 
 /** Returns `spec.replicas` of the StatefulSet, or 0 if it does not exist. */
-export function liveReplicas({ live }: Pick<Cluster, 'live'>): number {
-  return live === undefined ? 0 : wantedReplicas(live);
+export function liveReplicas({ live }: Pick<QuorumClusterState, 'live'>): number {
+  return live === undefined ? 0 : specReplicas(live);
 }
 
 /** How many of them are to stay in the cluster: while one leaves by itself, one less than there are. */
-export function membersNow(cluster: Cluster): number {
-  const { wanted, told, leaving } = cluster;
+export function nextMemberCount(cluster: QuorumClusterState): number {
+  const { desired, publishedCount, scaleDownMode } = cluster;
   // A stopped cluster keeps its size. A Pod that read a lower count would not wait for the other members.
-  if (wanted === 0) return currentSize(cluster);
-  const now = replicasNow(cluster);
-  if (leaving !== 'by itself') return Math.max(now, liveReplicas(cluster));
-  if (wanted >= now) return now;
+  if (desired === 0) return currentClusterSize(cluster);
+  const size = nextClusterReplicas(cluster);
+  if (scaleDownMode !== 'by itself') return Math.max(size, liveReplicas(cluster));
+  if (desired >= size) return size;
   // Who was told to leave may have begun to.
-  const before = told() ?? now;
-  if (before < now) return Math.max(before, wanted);
-  return now <= liveReplicas(cluster) && mayLeave(cluster, now - 1) ? now - 1 : now;
+  const published = publishedCount() ?? size;
+  if (published < size) return Math.max(published, desired);
+  return size <= liveReplicas(cluster) && canRemoveMember(cluster, size - 1) ? size - 1 : size;
 }
 
 /** As members read it. */
-export function countText(count: number): string {
+export function formatMemberCount(count: number): string {
   return `${count}\n`;
 }
 
 /** One that cannot begin is no member: it may go at once, and others need not wait for it, for there may be no room. */
-function mayLeave({ live, pods, holdsData }: Cluster, ordinal: number): boolean {
+function canRemoveMember({ live, pods, holdsData }: QuorumClusterState, ordinal: number): boolean {
   const last = memberAt(pods, ordinal);
   // Only a ready member proves that the newest data also exists on another volume.
-  if (holdsData(ordinal) && !pods.some((pod) => pod !== last && answers(pod) && holdsData(ordinalOf(pod))))
+  if (holdsData(ordinal) && !pods.some((pod) => pod !== last && isServing(pod) && holdsData(ordinalOf(pod))))
     return false;
-  if (last !== undefined && isIdle(last)) return live !== undefined && isSeen(live);
-  return isSettled(live, pods, (pod) => pod === last || answers(pod) || isIdle(pod));
+  if (last !== undefined && isPodUnableToStart(last)) return live !== undefined && isGenerationObserved(live);
+  return isStable(live, pods, (pod) => pod === last || isServing(pod) || isPodUnableToStart(pod));
 }
 
 /** Returns true if the Pod has never started and cannot start, for example because it is unschedulable. */
-export function isIdle(pod: KubeObject): boolean {
-  return !hasStarted([pod]) && troubleIn([pod]) !== undefined;
+export function isPodUnableToStart(pod: KubeObject): boolean {
+  return !hasAnyPodStarted([pod]) && findPodFailure([pod]) !== undefined;
 }
 
 /** All are there, as they are wanted now, and well. */
-function isSettled(
+function isStable(
   live: KubeObject | undefined,
   pods: readonly KubeObject[],
-  isWell: (pod: KubeObject) => boolean,
+  isHealthy: (pod: KubeObject) => boolean,
 ): live is KubeObject {
   return (
     live !== undefined &&
-    isByHand(live) &&
-    isSeen(live) &&
-    pods.length === wantedReplicas(live) &&
-    pods.every(isWell) &&
-    outdated(live, pods).length === 0
+    usesOnDeleteStrategy(live) &&
+    isGenerationObserved(live) &&
+    pods.length === specReplicas(live) &&
+    pods.every(isHealthy) &&
+    outdatedPods(live, pods).length === 0
   );
 }
 
-function answers(pod: KubeObject): boolean {
-  return isReady(pod) && !isUnheard(pod);
+function isServing(pod: KubeObject): boolean {
+  return isPodReady(pod) && !isNodeUnreachable(pod);
 }
 
 function memberAt(pods: readonly KubeObject[], ordinal: number): KubeObject | undefined {
@@ -116,76 +123,76 @@ function memberAt(pods: readonly KubeObject[], ordinal: number): KubeObject | un
 }
 
 /** The one to be replaced next, from the last to the first; one that does not answer goes before any that does. */
-export function nextMember(live: KubeObject, pods: readonly KubeObject[]): KubeObject | undefined {
-  const old = outdated(live, pods);
-  const away = pods.filter((pod) => !answers(pod));
-  if (!isSeen(live) || pods.length < wantedReplicas(live) || away.length > 1) return undefined;
+export function nextMemberToReplace(live: KubeObject, pods: readonly KubeObject[]): KubeObject | undefined {
+  const outdatedMembers = outdatedPods(live, pods);
+  const unavailable = pods.filter((pod) => !isServing(pod));
+  if (!isGenerationObserved(live) || pods.length < specReplicas(live) || unavailable.length > 1) return undefined;
   // One that is out of sight may be the one that is written to.
-  if (away.length === 1) return old.find((pod) => pod === away[0] && !isUnheard(pod));
-  return old.toSorted((a, b) => ordinalOf(b) - ordinalOf(a))[0];
+  if (unavailable.length === 1) return outdatedMembers.find((pod) => pod === unavailable[0] && !isNodeUnreachable(pod));
+  return outdatedMembers.toSorted((a, b) => ordinalOf(b) - ordinalOf(a))[0];
 }
 
 /** Its Pods are members, which we replace: one that was alone is not, before its set was made again. */
-export function isByHand(live: KubeObject): boolean {
+export function usesOnDeleteStrategy(live: KubeObject): boolean {
   return (live['spec'] as { updateStrategy?: { type?: string } } | undefined)?.updateStrategy?.type === 'OnDelete';
 }
 
 /** They are replaced, added and taken away by us, step by step: until it is done, each step may be complete by itself. */
-export function membersState(live: KubeObject, pods: readonly KubeObject[], wanted: number): Rollout {
+export function clusterRolloutStatus(live: KubeObject, pods: readonly KubeObject[], desired: number): RolloutStatus {
   // Of such a set the revisions differ for ever after its first change.
-  const hasOld = outdated(live, pods).length > 0;
-  const state = statefulSetState(live, hasOld);
-  const { replicas = 0, readyReplicas = 0 } = (live['status'] ?? {}) as Counts;
-  const isOther = wantedReplicas(live) !== wanted;
-  const isMinority = readyReplicas > 0 && !hasMajority(live, pods);
+  const hasOutdatedPods = outdatedPods(live, pods).length > 0;
+  const state = statefulSetRolloutStatus(live, hasOutdatedPods);
+  const { replicas = 0, readyReplicas = 0 } = (live['status'] ?? {}) as WorkloadStatus;
+  const isScaling = specReplicas(live) !== desired;
+  const isMinority = readyReplicas > 0 && !hasQuorum(live, pods);
   const message = isMinority ? `${state.message}, which is not a quorum` : state.message;
   return {
     ...state,
-    complete: state.complete && !isOther,
-    rolling: !isSeen(live) || isOther || replicas > wanted || hasOld || pods.some(isComingUp),
-    message: isOther ? `${message}; scaling to ${wanted}` : message,
+    complete: state.complete && !isScaling,
+    rolling: !isGenerationObserved(live) || isScaling || replicas > desired || hasOutdatedPods || pods.some(isJoining),
+    message: isScaling ? `${message}; scaling to ${desired}` : message,
   };
 }
 
 /** Most of them answer. Those by which it grows count once they have joined: until then the others are the cluster. */
-export function hasMajority(live: KubeObject, pods: readonly KubeObject[]): boolean {
-  const { readyReplicas = 0 } = (live['status'] ?? {}) as Counts;
-  const joined = Math.max(0, ...pods.filter((pod) => !isComingUp(pod)).map((pod) => ordinalOf(pod) + 1));
-  return readyReplicas * 2 > Math.min(joined, wantedReplicas(live));
+export function hasQuorum(live: KubeObject, pods: readonly KubeObject[]): boolean {
+  const { readyReplicas = 0 } = (live['status'] ?? {}) as WorkloadStatus;
+  const joined = Math.max(0, ...pods.filter((pod) => !isJoining(pod)).map((pod) => ordinalOf(pod) + 1));
+  return readyReplicas * 2 > Math.min(joined, specReplicas(live));
 }
 
 /** Of a cluster without a majority: those on lost nodes, of whom nobody but a person can know whether they come back. */
-export function missingMembers(live: KubeObject, pods: readonly KubeObject[]): Trouble | undefined {
-  const missing = pods.filter(isUnheard).toSorted((a, b) => ordinalOf(a) - ordinalOf(b));
+export function findUnreachableMembers(live: KubeObject, pods: readonly KubeObject[]): PodFailure | undefined {
+  const missing = pods.filter(isNodeUnreachable).toSorted((a, b) => ordinalOf(a) - ordinalOf(b));
   const [first] = missing;
   if (first === undefined) return undefined;
   const names = missing.map((pod) => `Pod/${pod.metadata.name} on Node/${String(pod['nodeName'])}`);
   const message =
     `StatefulSet/${live.metadata.name} has no confirmed quorum because of unreachable members: ${names.join(' and ')}. ` +
     'The cluster recovers automatically when their nodes return. If you remove a member instead, you lose any data that only this member has';
-  return { reason: 'MemberMissing', message, by: { kind: first.kind, name: first.metadata.name } };
+  return { reason: 'MemberMissing', message, involvedObject: { kind: first.kind, name: first.metadata.name } };
 }
 
 /** How long after it was made a Pod has its first word from its node, at most. */
-const firstWordMs = 15_000;
+const firstPodStatusDelayMs = 15_000;
 
 /** It has not answered yet, and nobody expects it to. */
-function isComingUp(pod: KubeObject): boolean {
-  const { since } = timesOf(pod, false);
-  const made = Date.parse(pod.metadata.creationTimestamp ?? '');
-  return !isReady(pod) && (since === undefined || since - made < firstWordMs);
+function isJoining(pod: KubeObject): boolean {
+  const { since } = podReadinessTimes(pod, false);
+  const createdAt = Date.parse(pod.metadata.creationTimestamp ?? '');
+  return !isPodReady(pod) && (since === undefined || since - createdAt < firstPodStatusDelayMs);
 }
 
-function outdated(live: KubeObject, pods: readonly KubeObject[]): readonly KubeObject[] {
-  const { updateRevision } = (live['status'] ?? {}) as Counts;
+function outdatedPods(live: KubeObject, pods: readonly KubeObject[]): readonly KubeObject[] {
+  const { updateRevision } = (live['status'] ?? {}) as WorkloadStatus;
   return pods.filter(({ metadata: { labels, deletionTimestamp } }) => {
-    const revision = labels?.[ForeignLabel.revision];
+    const revision = labels?.[KubernetesLabel.revision];
     return deletionTimestamp === undefined && updateRevision !== undefined && revision !== updateRevision;
   });
 }
 
-function isSeen(live: KubeObject): boolean {
-  return (((live['status'] ?? {}) as Counts).observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
+function isGenerationObserved(live: KubeObject): boolean {
+  return (((live['status'] ?? {}) as WorkloadStatus).observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
 }
 
 function ordinalOf({ metadata: { name } }: KubeObject): number {

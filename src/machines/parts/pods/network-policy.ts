@@ -1,59 +1,59 @@
 import { Builtin } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
-import type { Child } from '../../engine/child.ts';
-import { objectFor } from '../../engine/ownership.ts';
-import type { Scope } from '../../engine/scope.ts';
-import { applied } from '../applied.ts';
-import { besides, optional } from '../optional.ts';
-import type { Walled } from '../spec.ts';
+import type { ManagedResource } from '../../engine/child.ts';
+import { buildManagedObject } from '../../engine/ownership.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import { serverSideAppliedResource } from '../applied.ts';
+import { nonBlockingResource, optionalResource } from '../optional.ts';
+import type { NetworkPolicySpec } from '../spec.ts';
 
 /**
  * Closes the ports of a resource's Pods to all who have no business there, where it asks for that. Policies add up: who
  * brings Pods of his own lets them in by one of his own.
  */
-export function ingressPolicy<Spec extends Walled>(): Child<Spec> {
-  const child = applied<Spec>({
+export function ingressNetworkPolicy<Spec extends NetworkPolicySpec>(): ManagedResource<Spec> {
+  const resource = serverSideAppliedResource<Spec>({
     id: 'network-policy',
     suffix: '',
     type: Builtin.NetworkPolicy,
-    want: (scope, self) => ({
+    desired: (scope, self) => ({
       object: {
-        ...objectFor(scope, self, self.id),
-        spec: { podSelector: own(scope), policyTypes: ['Ingress'], ingress: rulesFor(scope) },
+        ...buildManagedObject(scope, self, self.id),
+        spec: { podSelector: ownPodsSelector(scope), policyTypes: ['Ingress'], ingress: ingressRulesFor(scope) },
       },
     }),
   });
-  return optional(besides(child), ({ cr }) =>
+  return optionalResource(nonBlockingResource(resource), ({ cr }) =>
     cr.spec.networkPolicy === undefined ? { reason: 'NotNeeded', message: 'spec.networkPolicy is not set' } : undefined,
   );
 }
 
-function own({ kind, name }: Pick<Scope<unknown>, 'kind' | 'name'>) {
+function ownPodsSelector({ kind, name }: Pick<RenderContext<unknown>, 'kind' | 'name'>) {
   return { matchLabels: { [Label.name]: kind.toLowerCase(), [Label.instance]: name } };
 }
 
-function rulesFor<Spec extends Walled>(scope: Scope<Spec>): readonly object[] {
-  const { anybody, users, others = {}, nodes, kinds } = scope.reached;
+function ingressRulesFor<Spec extends NetworkPolicySpec>(scope: RenderContext<Spec>): readonly object[] {
+  const { publicPorts, dependents, otherKinds = {}, nodes, dependentKinds } = scope.ingressRules;
   const ranges = scope.cr.spec.networkPolicy?.nodeCIDRs ?? [];
   return [
-    { from: [{ podSelector: own(scope) }] },
-    ...rule(users, kinds.length === 0 ? [] : [podsOf(kinds)]),
-    ...Object.entries(others).flatMap(([kind, ports]) => rule(ports, [podsOf([kind])])),
-    ...rule(
+    { from: [{ podSelector: ownPodsSelector(scope) }] },
+    ...ingressRule(dependents, dependentKinds.length === 0 ? [] : [peerForKinds(dependentKinds)]),
+    ...Object.entries(otherKinds).flatMap(([kind, ports]) => ingressRule(ports, [peerForKinds([kind])])),
+    ...ingressRule(
       nodes,
       ranges.map((cidr) => ({ ipBlock: { cidr } })),
     ),
-    ...rule(anybody),
+    ...ingressRule(publicPorts),
   ];
 }
 
-function podsOf(kinds: readonly string[]): object {
+function peerForKinds(kinds: readonly string[]): object {
   const values = kinds.map((kind) => kind.toLowerCase()).toSorted();
   return { podSelector: { matchExpressions: [{ key: Label.name, operator: 'In', values }] } };
 }
 
 /** Without `from` it lets in whoever it is; an empty one would do the same. */
-function rule(numbers: readonly number[] = [], from?: readonly object[]): readonly object[] {
-  if (numbers.length === 0 || from?.length === 0) return [];
-  return [{ ...(from === undefined ? {} : { from }), ports: numbers.map((port) => ({ protocol: 'TCP', port })) }];
+function ingressRule(portNumbers: readonly number[] = [], from?: readonly object[]): readonly object[] {
+  if (portNumbers.length === 0 || from?.length === 0) return [];
+  return [{ ...(from === undefined ? {} : { from }), ports: portNumbers.map((port) => ({ protocol: 'TCP', port })) }];
 }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { scopeWith } from '../../../../test/support/scope.ts';
-import { directPod, type Program } from './pod-spec.ts';
+import { createRenderContext } from '../../../../test/support/scope.ts';
+import { restrictedPodSpec, type ContainerOptions } from './pod-spec.ts';
 
-const program: Program = {
+const options: ContainerOptions = {
   name: 'api',
   image: 'keystone:1',
   user: 42425,
@@ -10,15 +10,16 @@ const program: Program = {
   env: { HOME: '/tmp', PASSWORD: { secret: 'a-password', key: 'password' } },
   ports: { api: 5000 },
   mounts: [
-    { at: '/etc/a/a.conf', secret: 'a-config', file: 'a.conf' },
-    { at: '/etc/a/uwsgi.ini', secret: 'a-config', file: 'uwsgi.ini' },
-    { at: '/etc/a/keys', secret: 'a-keys' },
-    { at: '/var/lib/a', volume: 'data', subPath: 'x' },
-    { at: '/var/lib/b', claim: 'a-images' },
-    { at: '/tmp', empty: true },
+    { path: '/etc/a/a.conf', secret: 'a-config', file: 'a.conf' },
+    { path: '/etc/a/uwsgi.ini', secret: 'a-config', file: 'uwsgi.ini' },
+    { path: '/etc/a/keys', secret: 'a-keys' },
+    { path: '/var/lib/a', volume: 'data', subPath: 'x' },
+    { path: '/var/lib/b', claim: 'a-images' },
+    { path: '/tmp', empty: true },
   ],
 };
-const pod = (more: Partial<Program> = {}) => directPod(scopeWith(), { ...program, ...more });
+const pod = (overrides: Partial<ContainerOptions> = {}) =>
+  restrictedPodSpec(createRenderContext(), { ...options, ...overrides });
 const [container] = pod().containers;
 
 describe('a Pod of our own', () => {
@@ -73,16 +74,16 @@ describe('a Pod of our own', () => {
 
   it('goes where the user wants it, with what the user grants it', () => {
     const tolerations = [{ operator: 'Exists' }];
-    const placed = pod({
-      placement: { resources: { limits: { cpu: '1' } }, nodeSelector: { disk: 'ssd' }, tolerations },
+    const scheduled = pod({
+      scheduling: { resources: { limits: { cpu: '1' } }, nodeSelector: { disk: 'ssd' }, tolerations },
     });
-    expect(placed).toMatchObject({ nodeSelector: { disk: 'ssd' }, tolerations });
+    expect(scheduled).toMatchObject({ nodeSelector: { disk: 'ssd' }, tolerations });
     // What the user does not speak of is what the program needs; a limit alone is a request too.
-    expect(placed.containers[0]?.resources).toEqual({ limits: { cpu: '1' }, requests: { memory: '192Mi' } });
+    expect(scheduled.containers[0]?.resources).toEqual({ limits: { cpu: '1' }, requests: { memory: '192Mi' } });
   });
 
   it('names the Secret for a private registry, where the operator has one', () => {
-    const scope = scopeWith({ settings: { pullSecret: 'registry' } });
-    expect(directPod(scope, program).imagePullSecrets).toEqual([{ name: 'registry' }]);
+    const scope = createRenderContext({ settings: { pullSecret: 'registry' } });
+    expect(restrictedPodSpec(scope, options).imagePullSecrets).toEqual([{ name: 'registry' }]);
   });
 });

@@ -7,12 +7,12 @@ import type {
   V1Volume,
   V1VolumeMount,
 } from '@kubernetes/client-node';
-import type { Rule } from '../../engine/kind.ts';
-import { selectorFor } from '../../engine/ownership.ts';
-import type { Scope } from '../../engine/scope.ts';
-import { releaseFor, releaseOfPeer, versionInTag, type Imaged } from '../data/releases.ts';
+import type { CelValidationRule } from '../../engine/kind.ts';
+import { selectorLabels } from '../../engine/ownership.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import { desiredRelease, dependencyRelease, versionInImageTag, type ImageSpec } from '../data/releases.ts';
 import type { Quantity } from '../spec.ts';
-import { keepAlive } from '../time-outs.ts';
+import { tcpKeepaliveSysctls } from '../time-outs.ts';
 
 /** CPU and memory as users write them. */
 type Resources = Readonly<
@@ -20,7 +20,7 @@ type Resources = Readonly<
 >;
 
 /** What users may say of Pods: never more than this. */
-export interface Placement {
+export interface PodScheduling {
   readonly resources?: Resources | undefined;
   readonly nodeSelector?: Record<string, string> | undefined;
   readonly tolerations?: readonly object[] | undefined;
@@ -29,14 +29,14 @@ export interface Placement {
 }
 
 /** A program in one of Kolla's images, run directly: our own command, no entry script, no root. */
-export interface Program {
+export interface ContainerOptions {
   readonly name: string;
   readonly image: string;
   /** Kolla's uid of the service; its gid is the same. */
   readonly user: number;
   readonly command: readonly string[];
   readonly env?: Readonly<Record<string, string | { readonly secret: string; readonly key: string }>>;
-  readonly mounts: readonly Mount[];
+  readonly mounts: readonly ContainerMount[];
   readonly ports?: Readonly<Record<string, number>>;
   readonly startup?: V1Probe;
   readonly readiness?: V1Probe;
@@ -44,55 +44,55 @@ export interface Program {
   /** A command by which a member hands its work over to others, before SIGTERM. */
   readonly preStop?: readonly string[];
   /** Seconds between SIGTERM and SIGKILL. */
-  readonly grace?: number;
-  readonly placement?: Placement;
+  readonly gracePeriodSeconds?: number;
+  readonly scheduling?: PodScheduling;
   /** What it needs at rest, where that is not what most need; measured, see docs/configure/resources.md. */
-  readonly requests?: Partial<Requests>;
+  readonly requests?: Partial<ResourceRequests>;
 }
 
-export interface Requests {
+export interface ResourceRequests {
   readonly cpu: string;
   readonly memory: string;
 }
 
-export type Mount =
+export type ContainerMount =
   /** A fresh directory, writable. */
-  | { readonly at: string; readonly empty: true }
+  | { readonly path: string; readonly empty: true }
   /** A whole Secret as a directory: changes of the Secret arrive there without a restart. */
-  | { readonly at: string; readonly secret: string }
+  | { readonly path: string; readonly secret: string }
   /** One key of a Secret as one file, so that the directory's other files stay visible. */
-  | { readonly at: string; readonly secret: string; readonly file: string }
+  | { readonly path: string; readonly secret: string; readonly file: string }
   /** A volume claim of ours. */
-  | { readonly at: string; readonly claim: string }
+  | { readonly path: string; readonly claim: string }
   /** A volume that is declared elsewhere, such as a claim template. */
-  | { readonly at: string; readonly volume: string; readonly subPath?: string };
+  | { readonly path: string; readonly volume: string; readonly subPath?: string };
 
 /** A Pod that Pod Security `restricted` admits: non-root, read-only root, no capabilities, no API token. */
-export function directPod<Spec>(
-  scope: Scope<Spec>,
-  program: Program,
+export function restrictedPodSpec<Spec>(
+  scope: RenderContext<Spec>,
+  options: ContainerOptions,
   restartPolicy: 'Always' | 'Never' = 'Always',
 ): V1PodSpec {
-  const { volumes, mounts } = volumesFor(program.mounts);
+  const { volumes, mounts } = volumesFor(options.mounts);
   const container: V1Container = {
-    name: program.name,
-    image: program.image,
-    command: [...program.command],
-    ...(program.env === undefined ? {} : { env: Object.entries(program.env).map(envVar) }),
-    ...(program.ports === undefined
+    name: options.name,
+    image: options.image,
+    command: [...options.command],
+    ...(options.env === undefined ? {} : { env: Object.entries(options.env).map(envVar) }),
+    ...(options.ports === undefined
       ? {}
       : {
-          ports: Object.entries(program.ports).map(([name, containerPort]) => ({
+          ports: Object.entries(options.ports).map(([name, containerPort]) => ({
             name,
             containerPort,
             protocol: 'TCP',
           })),
         }),
-    ...resourcesFor(program),
-    ...(program.startup === undefined ? {} : { startupProbe: program.startup }),
-    ...(program.readiness === undefined ? {} : { readinessProbe: program.readiness }),
-    ...(program.liveness === undefined ? {} : { livenessProbe: program.liveness }),
-    ...(program.preStop === undefined ? {} : { lifecycle: { preStop: { exec: { command: [...program.preStop] } } } }),
+    ...containerResourcesFor(options),
+    ...(options.startup === undefined ? {} : { startupProbe: options.startup }),
+    ...(options.readiness === undefined ? {} : { readinessProbe: options.readiness }),
+    ...(options.liveness === undefined ? {} : { livenessProbe: options.liveness }),
+    ...(options.preStop === undefined ? {} : { lifecycle: { preStop: { exec: { command: [...options.preStop] } } } }),
     securityContext: {
       allowPrivilegeEscalation: false,
       readOnlyRootFilesystem: true,
@@ -105,78 +105,78 @@ export function directPod<Spec>(
     restartPolicy,
     automountServiceAccountToken: false,
     enableServiceLinks: false,
-    terminationGracePeriodSeconds: program.grace ?? 30,
+    terminationGracePeriodSeconds: options.gracePeriodSeconds ?? 30,
     securityContext: {
       runAsNonRoot: true,
-      runAsUser: program.user,
-      runAsGroup: program.user,
-      fsGroup: program.user,
+      runAsUser: options.user,
+      runAsGroup: options.user,
+      fsGroup: options.user,
       fsGroupChangePolicy: 'OnRootMismatch',
       seccompProfile: { type: 'RuntimeDefault' },
-      ...(restartPolicy === 'Always' ? keepAlive(scope) : {}),
+      ...(restartPolicy === 'Always' ? tcpKeepaliveSysctls(scope) : {}),
     },
     ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),
-    ...(program.placement?.nodeSelector === undefined ? {} : { nodeSelector: program.placement.nodeSelector }),
-    ...(program.placement?.tolerations === undefined
+    ...(options.scheduling?.nodeSelector === undefined ? {} : { nodeSelector: options.scheduling.nodeSelector }),
+    ...(options.scheduling?.tolerations === undefined
       ? {}
-      : { tolerations: program.placement.tolerations as V1Toleration[] }),
-    ...(program.placement?.priorityClassName === undefined
+      : { tolerations: options.scheduling.tolerations as V1Toleration[] }),
+    ...(options.scheduling?.priorityClassName === undefined
       ? {}
-      : { priorityClassName: program.placement.priorityClassName }),
+      : { priorityClassName: options.scheduling.priorityClassName }),
     containers: [container],
     ...(volumes.length === 0 ? {} : { volumes }),
   };
 }
 
 /** On a node, and in a zone of `spec.topologyKey`, without another Pod of the component; `Preferred`: where there is one. */
-export function apart<Spec>(
-  scope: Scope<Spec>,
+export function podAntiAffinityFor<Spec>(
+  scope: RenderContext<Spec>,
   component: string,
-  how: 'Required' | 'Preferred' = 'Required',
+  mode: 'Required' | 'Preferred' = 'Required',
 ): Pick<V1PodSpec, 'affinity'> {
   const host = 'kubernetes.io/hostname';
-  const { topologyKey: zone = host } = scope.cr.spec as Placement;
+  const { topologyKey: zone = host } = scope.cr.spec as PodScheduling;
   // By the host as well: to nodes without the label a rule of zones says nothing.
   const terms = [...new Set([host, zone])].map((topologyKey) => ({
     topologyKey,
-    labelSelector: { matchLabels: selectorFor(scope, component) },
+    labelSelector: { matchLabels: selectorLabels(scope, component) },
   }));
-  const weighed = terms.map((podAffinityTerm) => ({ weight: 100, podAffinityTerm }));
+  const weightedTerms = terms.map((podAffinityTerm) => ({ weight: 100, podAffinityTerm }));
   const podAntiAffinity =
-    how === 'Required'
+    mode === 'Required'
       ? { requiredDuringSchedulingIgnoredDuringExecution: terms }
-      : { preferredDuringSchedulingIgnoredDuringExecution: weighed };
+      : { preferredDuringSchedulingIgnoredDuringExecution: weightedTerms };
   return { affinity: { podAntiAffinity } };
 }
 
 /** A small program in C. */
-export const little: Requests = { cpu: '20m', memory: '64Mi' };
+export const minimalResourceRequests: ResourceRequests = { cpu: '20m', memory: '64Mi' };
 
 /** One Python process that has loaded a service. */
-const usual: Requests = { cpu: '50m', memory: '192Mi' };
+const defaultRequests: ResourceRequests = { cpu: '50m', memory: '192Mi' };
 
 /**
  * What the resource says, and of that which it does not speak of what the program needs at rest: a container that asks for
  * nothing is the first to be evicted, and a namespace with a quota admits none. There is no limit by default.
  */
-export function resourcesFor({ placement, requests }: Pick<Program, 'placement' | 'requests'>): {
+export function containerResourcesFor({ scheduling, requests }: Pick<ContainerOptions, 'scheduling' | 'requests'>): {
   resources: V1ResourceRequirements;
 } {
-  const given = placement?.resources === undefined ? undefined : inText(placement.resources);
+  const configured = scheduling?.resources === undefined ? undefined : stringifyQuantities(scheduling.resources);
   // With a limit alone, Kubernetes asks for as much.
-  const unsaid = Object.entries({ ...usual, ...requests }).filter(
-    ([name]) => given?.requests?.[name] === undefined && given?.limits?.[name] === undefined,
+  const defaults = Object.entries({ ...defaultRequests, ...requests }).filter(
+    ([name]) => configured?.requests?.[name] === undefined && configured?.limits?.[name] === undefined,
   );
-  return { resources: { ...given, requests: { ...Object.fromEntries(unsaid), ...given?.requests } } };
+  return { resources: { ...configured, requests: { ...Object.fromEntries(defaults), ...configured?.requests } } };
 }
 
 /** Quantities as the API server keeps them: a number becomes a text there. */
-function inText(resources: Resources): V1ResourceRequirements {
-  const ofEach = Object.entries(resources).map(([bound, amounts = {}]) => {
-    const texts = Object.entries(amounts).map(([name, amount]) => [name, String(amount)]);
-    return [bound, Object.fromEntries(texts)];
+function stringifyQuantities(resources: Resources): V1ResourceRequirements {
+  const entries = Object.entries(resources).map(([bound, amounts = {}]) => {
+    const strings = Object.entries(amounts).map(([name, amount]) => [name, String(amount)]);
+    return [bound, Object.fromEntries(strings)];
   });
-  return Object.fromEntries(ofEach) as V1ResourceRequirements;
+  return Object.fromEntries(entries) as V1ResourceRequirements;
 }
 
 function envVar([name, value]: [string, string | { secret: string; key: string }]): NonNullable<
@@ -186,35 +186,35 @@ function envVar([name, value]: [string, string | { secret: string; key: string }
   return { name, valueFrom: { secretKeyRef: { name: value.secret, key: value.key } } };
 }
 
-function volumesFor(mounts: readonly Mount[]): { volumes: V1Volume[]; mounts: V1VolumeMount[] } {
+function volumesFor(mounts: readonly ContainerMount[]): { volumes: V1Volume[]; mounts: V1VolumeMount[] } {
   const volumes = new Map<string, V1Volume>();
-  const all = mounts.map((mount, index): V1VolumeMount => {
+  const volumeMounts = mounts.map((mount, index): V1VolumeMount => {
     if ('volume' in mount) {
       return {
         name: mount.volume,
-        mountPath: mount.at,
+        mountPath: mount.path,
         ...(mount.subPath === undefined ? {} : { subPath: mount.subPath }),
       };
     }
     if ('claim' in mount) {
       volumes.set(mount.claim, { name: mount.claim, persistentVolumeClaim: { claimName: mount.claim } });
-      return { name: mount.claim, mountPath: mount.at };
+      return { name: mount.claim, mountPath: mount.path };
     }
     if ('empty' in mount) {
       const name = `empty-${index}`;
       volumes.set(name, { name, emptyDir: {} });
-      return { name, mountPath: mount.at };
+      return { name, mountPath: mount.path };
     }
     // Readable by the group, which is the service's own, and by nobody else.
     volumes.set(mount.secret, { name: mount.secret, secret: { secretName: mount.secret, defaultMode: 0o440 } });
     return {
       name: mount.secret,
-      mountPath: mount.at,
+      mountPath: mount.path,
       readOnly: true,
       ...('file' in mount ? { subPath: mount.file } : {}),
     };
   });
-  return { volumes: [...volumes.values()], mounts: all };
+  return { volumes: [...volumes.values()], mounts: volumeMounts };
 }
 
 /** An HTTP probe; Kubernetes takes 200–399 for well. */
@@ -229,32 +229,35 @@ function httpProbe(httpGet: NonNullable<V1Probe['httpGet']>, timing: Partial<V1P
  */
 export function httpProbes(
   port: number,
-  ready: string,
-  alive = ready,
+  readinessPath: string,
+  livenessPath = readinessPath,
   scheme: 'HTTP' | 'HTTPS' = 'HTTP',
-): Pick<Program, 'startup' | 'readiness' | 'liveness'> {
+): Pick<ContainerOptions, 'startup' | 'readiness' | 'liveness'> {
   return {
-    startup: httpProbe({ path: ready, port, scheme }, { periodSeconds: 1, failureThreshold: 300 }),
-    readiness: httpProbe({ path: ready, port, scheme }, { periodSeconds: 5, failureThreshold: 6 }),
-    liveness: httpProbe({ path: alive, port, scheme }, { periodSeconds: 10, failureThreshold: 18, timeoutSeconds: 10 }),
+    startup: httpProbe({ path: readinessPath, port, scheme }, { periodSeconds: 1, failureThreshold: 300 }),
+    readiness: httpProbe({ path: readinessPath, port, scheme }, { periodSeconds: 5, failureThreshold: 6 }),
+    liveness: httpProbe(
+      { path: livenessPath, port, scheme },
+      { periodSeconds: 10, failureThreshold: 18, timeoutSeconds: 10 },
+    ),
   };
 }
 
 /** `<prefix>/<name>:<release>-<distro>`, unless the resource names an image. */
-export function imageFor<Spec extends Imaged>(scope: Scope<Spec>, name: string): string {
-  return scope.cr.spec.image ?? kollaImage(scope, name, releaseFor(scope));
+export function imageFor<Spec extends ImageSpec>(scope: RenderContext<Spec>, name: string): string {
+  return scope.cr.spec.image ?? kollaImage(scope, name, desiredRelease(scope));
 }
 
 /**
  * The image of a resource that this one uses. Whoever has a password of that one runs by it: who chose the image knows the
  * password anyway, and who chooses that of this resource does not learn it.
  */
-export function imageOfPeer<Spec>(scope: Scope<Spec>, use: string, name: string): string {
-  const spec = scope.peer(use).object?.['spec'] as { image?: string } | undefined;
-  return spec?.image ?? kollaImage(scope, name, releaseOfPeer(scope, use));
+export function dependencyImage<Spec>(scope: RenderContext<Spec>, dependency: string, name: string): string {
+  const spec = scope.dependency(dependency).object?.['spec'] as { image?: string } | undefined;
+  return spec?.image ?? kollaImage(scope, name, dependencyRelease(scope, dependency));
 }
 
-function kollaImage<Spec>({ settings }: Scope<Spec>, name: string, release: string): string {
+function kollaImage<Spec>({ settings }: RenderContext<Spec>, name: string, release: string): string {
   return `${settings.imagePrefix}/${name}:${release}-${settings.distro}`;
 }
 
@@ -262,23 +265,27 @@ function kollaImage<Spec>({ settings }: Scope<Spec>, name: string, release: stri
  * The image of one program of a service that has several, `base` being the one that `spec.image` names. What is not
  * called so is one image for all of them.
  */
-export function siblingImage<Spec extends Imaged>(scope: Scope<Spec>, base: string, name: string): string {
+export function relatedServiceImage<Spec extends ImageSpec>(
+  scope: RenderContext<Spec>,
+  base: string,
+  name: string,
+): string {
   const { image } = scope.cr.spec;
-  if (image === undefined) return kollaImage(scope, name, releaseFor(scope));
+  if (image === undefined) return kollaImage(scope, name, desiredRelease(scope));
   const [, before, after] = new RegExp(`^((?:.*/)?)${base}((?::[^/]*)?)$`).exec(image) ?? [];
   return before === undefined ? image : `${before}${name}${after}`;
 }
 
 /** The same for an image that the one named cannot stand for: where nobody can tell what it is called, it is Kolla's. */
-export function besideImage<Spec extends Imaged>(scope: Scope<Spec>, base: string, name: string): string {
-  const found = siblingImage(scope, base, name);
+export function auxiliaryImage<Spec extends ImageSpec>(scope: RenderContext<Spec>, base: string, name: string): string {
+  const related = relatedServiceImage(scope, base, name);
   // The version of a server, such as 10.11, says nothing of another program.
-  const isVersioned = Number(versionInTag(found)) < 2000;
-  return isVersioned || found === scope.cr.spec.image ? kollaImage(scope, name, releaseFor(scope)) : found;
+  const isVersioned = Number(versionInImageTag(related)) < 2000;
+  return isVersioned || related === scope.cr.spec.image ? kollaImage(scope, name, desiredRelease(scope)) : related;
 }
 
 /** A digest names one image, and these are several. */
-export function siblingRules(base: string): readonly Rule[] {
+export function imageTagRequiredRules(base: string): readonly CelValidationRule[] {
   return [
     {
       rule: `!has(self.image) || !self.image.matches('(^|/)${base}(:[^/@]*)?@')`,

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { fill } from '../../engine/text.ts';
+import { renderTemplate } from '../../engine/text.ts';
 import { httpProbes } from './pod-spec.ts';
-import { connectedProbes } from './program.ts';
-import { uwsgi } from './uwsgi.ts';
+import { tcpConnectedProbes } from './program.ts';
+import { renderUwsgiConfig } from './uwsgi.ts';
 
 describe('what is asked of a program', () => {
   it('is asked often only while a daemon starts', () => {
-    const { startup, readiness } = connectedProbes(5672);
+    const { startup, readiness } = tcpConnectedProbes(5672);
     expect([startup?.periodSeconds, readiness?.periodSeconds]).toEqual([2, 10]);
     // 5672, as the kernel writes it.
     expect(startup?.exec?.command?.at(-1)).toContain(':(1628)$');
@@ -25,13 +25,13 @@ describe('what is asked of a program', () => {
 
 describe('uwsgi', () => {
   it('loads the application once to begin with, and again only for more work', () => {
-    const text = fill(uwsgi({ module: 'a.wsgi:application', port: 1 }), () => '');
+    const text = renderTemplate(renderUwsgiConfig({ module: 'a.wsgi:application', port: 1 }), () => '');
     expect(text).toMatch(/^cheaper = 1$/m);
     expect(text).toMatch(/^processes = 4$/m);
   });
 
   it('ends no worker before the next one is loaded: for a minute and more, none was there on a full node', () => {
-    const text = fill(uwsgi({ module: 'a.wsgi:application', port: 1 }), () => '');
+    const text = renderTemplate(renderUwsgiConfig({ module: 'a.wsgi:application', port: 1 }), () => '');
     expect(Number(/^cheaper-overload = (\d+)$/m.exec(text)?.[1])).toBeGreaterThanOrEqual(60);
   });
 });

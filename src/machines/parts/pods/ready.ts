@@ -1,29 +1,31 @@
-import type { Scope } from '../../engine/scope.ts';
-import { usesCluster } from '../availability.ts';
-import { nextProxy } from '../time-outs.ts';
-import type { Program } from './pod-spec.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import { usesClusteredDependency } from '../availability.ts';
+import { databaseFailoverTimeoutSeconds } from '../time-outs.ts';
+import type { ContainerOptions } from './pod-spec.ts';
 
 /** Where an application reads the way to its database. */
-export interface Asking {
+export interface DatabaseConfigLocation {
   readonly conf: string;
   /** The section that names the database; `database` unless said otherwise. */
   readonly section?: string;
 }
 
-export const readyPath = '/readyz';
+export const readinessPath = '/readyz';
 
 /**
  * Ready is who reaches the database, which every request needs: a Pod that alone has lost it is left out after half a
  * minute, and a loss that all of them share for as long leaves no Service empty.
  */
-export function asksDatabase({ readiness }: Pick<Program, 'readiness'>): Pick<Program, 'readiness'> {
+export function databaseReadinessProbe({
+  readiness,
+}: Pick<ContainerOptions, 'readiness'>): Pick<ContainerOptions, 'readiness'> {
   const { port = 0, scheme } = readiness?.httpGet ?? {};
-  const httpGet = { port, path: readyPath, ...(scheme === 'HTTPS' ? { scheme } : {}) };
+  const httpGet = { port, path: readinessPath, ...(scheme === 'HTTPS' ? { scheme } : {}) };
   return { readiness: { ...readiness, httpGet, failureThreshold: 7 } };
 }
 
 /** Exits if the service's application failed to load. Otherwise uwsgi would route all requests to the readiness application. */
-const guard = `
+const requireLoadedApplication = `
 try:
     import uwsgi
 except ImportError:
@@ -52,8 +54,11 @@ elif service == 'barbican':
 `;
 
 /** A WSGI application, in Python: answers 204 while the database does, and tells the log when that changes. */
-export const readyScript = <Spec>(scope: Scope<Spec>, { conf, section = 'database' }: Asking): string => `import sys
-${guard}${loadPolicy}
+export const databaseReadinessScript = <Spec>(
+  scope: RenderContext<Spec>,
+  { conf, section = 'database' }: DatabaseConfigLocation,
+): string => `import sys
+${requireLoadedApplication}${loadPolicy}
 from oslo_config import cfg
 import sqlalchemy
 
@@ -63,7 +68,7 @@ conf([], default_config_files=['${conf}'], default_config_dirs=[])
 engine = sqlalchemy.create_engine(
     conf['${section}'].connection,
     poolclass=sqlalchemy.pool.NullPool,
-    connect_args={'connect_timeout': ${usesCluster(scope, 'database') ? nextProxy : 3}, 'read_timeout': 3, 'write_timeout': 3},
+    connect_args={'connect_timeout': ${usesClusteredDependency(scope, 'database') ? databaseFailoverTimeoutSeconds : 3}, 'read_timeout': 3, 'write_timeout': 3},
 )
 lost = None
 

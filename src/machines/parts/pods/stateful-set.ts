@@ -1,185 +1,220 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { storedMillis } from '../../../kube/quantity.ts';
+import { toStoredMilliValue } from '../../../kube/quantity.ts';
 import { Annotation, Label, MANAGED_BY } from '../../engine/annotations.ts';
-import type { Child, Due, Finding } from '../../engine/child.ts';
-import { selectorFor } from '../../engine/ownership.ts';
-import { childName, type Scope, type SecretView } from '../../engine/scope.ts';
-import { withAnswers, withAnswersAhead } from '../checkpoint-answers.ts';
-import { deletionOf } from '../deletion-of.ts';
-import { claimSpec, claimsOf, claimToWaitFor, type Storage } from '../data/volume.ts';
+import type { ManagedResource, Action, Observation } from '../../engine/child.ts';
+import { selectorLabels } from '../../engine/ownership.ts';
+import { managedResourceName, type RenderContext, type CachedSecret } from '../../engine/scope.ts';
+import { withCheckpointOutputs, withWriteAheadOutputs } from '../checkpoint-answers.ts';
+import { buildDeleteAction } from '../deletion-of.ts';
+import {
+  persistentVolumeClaimSpec,
+  listStatefulSetClaims,
+  findMissingClaim,
+  type StorageSpec,
+} from '../data/volume.ts';
 import type { Quantity } from '../spec.ts';
 import { findPodWithUnusableCertificate } from '../tls/pod-certificates.ts';
 import {
-  type Cluster,
-  countText,
-  currentSize,
-  hasMajority,
-  isByHand,
+  type QuorumClusterState,
+  formatMemberCount,
+  currentClusterSize,
+  hasQuorum,
+  usesOnDeleteStrategy,
   liveReplicas,
-  membersNow,
-  membersState,
-  missingMembers,
-  nextMember,
-  replicasNow,
+  nextMemberCount,
+  clusterRolloutStatus,
+  findUnreachableMembers,
+  nextMemberToReplace,
+  nextClusterReplicas,
 } from './members.ts';
-import { podsOf, stuckPod } from './pods.ts';
-import { type Counts, statefulSetState } from './rollout.ts';
-import { workload, type Replicated } from './workload.ts';
+import { listComponentPods, findFailingOutdatedPod } from './pods.ts';
+import { type WorkloadStatus, statefulSetRolloutStatus } from './rollout.ts';
+import { workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
 
-interface SetPart<Spec> extends Replicated<Spec> {
-  readonly service: (scope: Scope<Spec>) => string;
-  readonly storage: (spec: Spec) => Storage;
+interface StatefulSetOptions<Spec> extends ReplicatedWorkloadOptions<Spec> {
+  readonly service: (scope: RenderContext<Spec>) => string;
+  readonly storage: (spec: Spec) => StorageSpec;
   /** Its Pods are members of one cluster: they wait for each other as they start, and too few of them are none. */
-  readonly areMembers?: (spec: Spec) => boolean;
+  readonly isQuorumCluster?: (spec: Spec) => boolean;
   /** Who is one too many leaves the cluster by itself, before its Pod ends. */
-  readonly leaving?: 'by itself';
+  readonly scaleDownMode?: 'by itself';
 }
 
 /** A StatefulSet with one claim template, `data`. */
-export function statefulSet<Spec>(part: SetPart<Spec>): Child<Spec> {
-  const areMembers = (scope: Scope<Spec>): boolean => part.areMembers?.(scope.cr.spec) === true;
-  const set = workload(
-    part,
+export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): ManagedResource<Spec> {
+  const isQuorumCluster = (scope: RenderContext<Spec>): boolean => options.isQuorumCluster?.(scope.cr.spec) === true;
+  const resource = workloadResource(
+    options,
     Builtin.StatefulSet,
     (live, pods, { cr }) =>
-      isByHand(live) ? membersState(live, pods, part.replicas(cr.spec)) : statefulSetState(live),
+      usesOnDeleteStrategy(live)
+        ? clusterRolloutStatus(live, pods, options.replicas(cr.spec))
+        : statefulSetRolloutStatus(live),
     (scope) => ({
-      replicas: areMembers(scope) ? replicasNow(clusterIn(scope, part)) : part.replicas(scope.cr.spec),
-      serviceName: part.service(scope),
-      volumeClaimTemplates: [claimTemplate(scope, part.id, part.storage(scope.cr.spec))],
+      replicas: isQuorumCluster(scope)
+        ? nextClusterReplicas(getQuorumClusterState(scope, options))
+        : options.replicas(scope.cr.spec),
+      serviceName: options.service(scope),
+      volumeClaimTemplates: [claimTemplate(scope, options.id, options.storage(scope.cr.spec))],
       // Kubernetes would replace one while another is away.
-      ...(areMembers(scope) ? { podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } } : {}),
+      ...(isQuorumCluster(scope) ? { podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } } : {}),
     }),
   );
   return {
-    ...set,
-    look: (scope) => {
-      const live = liveSet(scope, part);
-      const pods = podsOf(scope, part.id);
-      const cluster = areMembers(scope) ? clusterIn(scope, part) : undefined;
-      const claims = cluster === undefined ? part.replicas(scope.cr.spec) : claimsNeeded(cluster);
-      const claimed = withClaims(
+    ...resource,
+    observe: (scope) => {
+      const live = getLiveStatefulSet(scope, options);
+      const pods = listComponentPods(scope, options.id);
+      const cluster = isQuorumCluster(scope) ? getQuorumClusterState(scope, options) : undefined;
+      const claims = cluster === undefined ? options.replicas(scope.cr.spec) : requiredClaimCount(cluster);
+      const afterClaims = waitForClaims(
         scope,
-        part.id,
-        set.nameIn(scope),
+        options.id,
+        resource.name(scope),
         { from: liveReplicas({ live }), to: claims },
-        set.look(scope),
+        resource.observe(scope),
       );
-      const found = cluster === undefined ? claimed : withMajority(withSize(claimed, part.id, cluster), live, pods);
-      if (live === undefined || found.is === 'absent' || found.is === 'failed' || found.is === 'blocked') return found;
-      const due =
-        remade(live, part.storage(scope.cr.spec).size, areMembers(scope)) ??
+      const observation =
+        cluster === undefined
+          ? afterClaims
+          : withQuorumCheck(withRecordedSize(afterClaims, options.id, cluster), live, pods);
+      if (
+        live === undefined ||
+        observation.health === 'absent' ||
+        observation.health === 'failed' ||
+        observation.health === 'blocked'
+      )
+        return observation;
+      const action =
+        recreateForImmutableFields(live, options.storage(scope.cr.spec).size, isQuorumCluster(scope)) ??
         replaceUnusableCertificate(live, pods, scope.now) ??
-        unstuck(live, pods);
-      return due === undefined ? found : { ...found, due };
+        replaceOutdatedPod(live, pods);
+      return action === undefined ? observation : { ...observation, action };
     },
   };
 }
 
 /** The checkpoint entry with the member count of the StatefulSet `id`. */
-function sizeEntry(id: string): string {
+function sizeCheckpointKey(id: string): string {
   return `${id}-size`;
 }
 
 /** Records the member count. A change is saved before the StatefulSet is scaled. */
-function withSize(found: Finding, id: string, cluster: Cluster): Finding {
-  const [next, replicas] = [replicasNow(cluster), liveReplicas(cluster)];
-  if (next === 0 && replicas === 0) return found;
-  const entry = { [sizeEntry(id)]: String(next || currentSize(cluster)) };
+function withRecordedSize(observation: Observation, id: string, cluster: QuorumClusterState): Observation {
+  const [next, replicas] = [nextClusterReplicas(cluster), liveReplicas(cluster)];
+  if (next === 0 && replicas === 0) return observation;
+  const entry = { [sizeCheckpointKey(id)]: String(next || currentClusterSize(cluster)) };
   const isCurrent = next === replicas || (replicas === 0 && cluster.recorded === undefined);
-  return isCurrent ? withAnswers(found, entry) : withAnswersAhead(found, entry);
+  return isCurrent ? withCheckpointOutputs(observation, entry) : withWriteAheadOutputs(observation, entry);
 }
 
 /** Returns the number of PVCs that a cluster needs now. During a scale-down, this exceeds the replicas in the spec. */
-export function claimsNeeded(cluster: Cluster): number {
-  return cluster.wanted === 0 ? 0 : Math.max(cluster.wanted, currentSize(cluster));
+export function requiredClaimCount(cluster: QuorumClusterState): number {
+  return cluster.desired === 0 ? 0 : Math.max(cluster.desired, currentClusterSize(cluster));
 }
 
 /** Less than half of a cluster answers, and serves nobody. */
-function withMajority(found: Finding, live: KubeObject | undefined, pods: readonly KubeObject[]): Finding {
-  if (live === undefined || hasMajority(live, pods)) return found;
-  return { ...found, ...(found.is === 'progressing' ? missingMembers(live, pods) : {}), serves: false };
+function withQuorumCheck(
+  observation: Observation,
+  live: KubeObject | undefined,
+  pods: readonly KubeObject[],
+): Observation {
+  if (live === undefined || hasQuorum(live, pods)) return observation;
+  return {
+    ...observation,
+    ...(observation.health === 'progressing' ? findUnreachableMembers(live, pods) : {}),
+    available: false,
+  };
 }
 
-export type Membered<Spec> = Pick<SetPart<Spec>, 'id' | 'suffix' | 'replicas' | 'leaving'>;
+export type QuorumClusterOptions<Spec> = Pick<StatefulSetOptions<Spec>, 'id' | 'suffix' | 'replicas' | 'scaleDownMode'>;
 
 /** How many are to be members now, which a spec of more or fewer changes step by step. */
-export function membersIn<Spec>(scope: Scope<Spec>, part: Membered<Spec>): number {
-  return membersNow(clusterIn(scope, part));
+export function memberCountToPublish<Spec>(scope: RenderContext<Spec>, options: QuorumClusterOptions<Spec>): number {
+  return nextMemberCount(getQuorumClusterState(scope, options));
 }
 
 /** Returns the observed and the desired state of the cluster that the StatefulSet `part` runs. */
-export function clusterIn<Spec>(scope: Scope<Spec>, part: Membered<Spec>): Cluster {
-  const { id, suffix = id, leaving } = part;
-  const recorded = Number(scope.record.jobOutputs[sizeEntry(id)]);
-  const claims = () => claimsOf(scope, childName(scope, suffix));
+export function getQuorumClusterState<Spec>(
+  scope: RenderContext<Spec>,
+  options: QuorumClusterOptions<Spec>,
+): QuorumClusterState {
+  const { id, suffix = id, scaleDownMode } = options;
+  const recorded = Number(scope.checkpoint.jobOutputs[sizeCheckpointKey(id)]);
+  const claims = () => listStatefulSetClaims(scope, managedResourceName(scope, suffix));
   return {
-    live: liveSet(scope, part),
-    pods: podsOf(scope, id),
-    wanted: part.replicas(scope.cr.spec),
-    told: () => {
-      const ref = { namespace: scope.namespace, name: `${childName(scope, suffix)}-members` };
-      const { digests } = (scope.lookup.get(Builtin.Secret, ref) ?? {}) as Partial<SecretView>;
-      return [1, 2, 3, 4, 5].find((count) => scope.digest(btoa(countText(count))) === digests?.['count']);
+    live: getLiveStatefulSet(scope, options),
+    pods: listComponentPods(scope, id),
+    desired: options.replicas(scope.cr.spec),
+    publishedCount: () => {
+      const ref = { namespace: scope.namespace, name: `${managedResourceName(scope, suffix)}-members` };
+      const { digests } = (scope.lookup.get(Builtin.Secret, ref) ?? {}) as Partial<CachedSecret>;
+      return [1, 2, 3, 4, 5].find((count) => scope.digest(btoa(formatMemberCount(count))) === digests?.['count']);
     },
-    leaving,
+    scaleDownMode,
     recorded: recorded > 0 ? recorded : undefined,
     claims: () => claims().length,
     holdsData: (ordinal) => {
       const { uid = '', deletionTimestamp } = claims()[ordinal]?.metadata ?? {};
-      return deletionTimestamp === undefined && Object.values(scope.record.volumes).includes(uid);
+      return deletionTimestamp === undefined && Object.values(scope.checkpoint.volumes).includes(uid);
     },
   };
 }
 
-function liveSet<Spec>(scope: Scope<Spec>, { id, suffix = id }: Pick<SetPart<Spec>, 'id' | 'suffix'>) {
-  return scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name: childName(scope, suffix) });
+function getLiveStatefulSet<Spec>(
+  scope: RenderContext<Spec>,
+  { id, suffix = id }: Pick<StatefulSetOptions<Spec>, 'id' | 'suffix'>,
+) {
+  return scope.lookup.get(Builtin.StatefulSet, {
+    namespace: scope.namespace,
+    name: managedResourceName(scope, suffix),
+  });
 }
 
 /** A set takes whatever has the name of a claim of its: so each is there, and ours, before the set makes a Pod for it. */
-function withClaims<Spec>(
-  scope: Scope<Spec>,
+function waitForClaims<Spec>(
+  scope: RenderContext<Spec>,
   id: string,
-  set: string,
+  statefulSetName: string,
   ordinals: { readonly from: number; readonly to: number },
-  found: Finding,
-): Finding {
-  const { due, ...rest } = found;
-  if (due?.verb !== 'create' && due?.verb !== 'apply') return found;
-  const claim = claimToWaitFor(scope, set, id, ordinals);
-  if (claim === undefined) return found;
-  const message = `StatefulSet/${set} is waiting for PersistentVolumeClaim/${claim}`;
-  return due.verb === 'create' ? { ...rest, reason: 'Waiting', message } : rest;
+  observation: Observation,
+): Observation {
+  const { action, ...rest } = observation;
+  if (action?.verb !== 'create' && action?.verb !== 'apply') return observation;
+  const claim = findMissingClaim(scope, statefulSetName, id, ordinals);
+  if (claim === undefined) return observation;
+  const message = `StatefulSet/${statefulSetName} is waiting for PersistentVolumeClaim/${claim}`;
+  return action.verb === 'create' ? { ...rest, reason: 'Waiting', message } : rest;
 }
 
-function claimTemplate<Spec>(scope: Scope<Spec>, component: string, storage: Storage) {
+function claimTemplate<Spec>(scope: RenderContext<Spec>, component: string, storage: StorageSpec) {
   return {
     metadata: {
       name: 'data',
-      labels: { ...selectorFor(scope, component), [Label.managedBy]: MANAGED_BY },
+      labels: { ...selectorLabels(scope, component), [Label.managedBy]: MANAGED_BY },
       annotations: { [Annotation.owner]: `${scope.kind}/${scope.name}` },
     },
-    spec: claimSpec(storage),
+    spec: persistentVolumeClaimSpec(storage),
   };
 }
 
-interface SetSpec {
+interface StatefulSetSpec {
   readonly podManagementPolicy?: string;
   readonly volumeClaimTemplates?: readonly { spec?: { resources?: { requests?: { storage?: string } } } }[];
 }
 
 /** What cannot be changed of a set: it is deleted without its Pods and made again. */
-function remade(live: KubeObject, size: Quantity, areMembers: boolean): Due | undefined {
-  const { volumeClaimTemplates: templates = [], podManagementPolicy: policy } = (live['spec'] ?? {}) as SetSpec;
-  const now = templates[0]?.spec?.resources?.requests?.storage;
+function recreateForImmutableFields(live: KubeObject, size: Quantity, isQuorumCluster: boolean): Action | undefined {
+  const { volumeClaimTemplates: templates = [], podManagementPolicy: policy } = (live['spec'] ?? {}) as StatefulSetSpec;
+  const currentSizeRequest = templates[0]?.spec?.resources?.requests?.storage;
   const why =
-    now !== undefined && storedMillis(now) !== storedMillis(size)
-      ? `the storage size in volumeClaimTemplates must change from ${now} to ${size}`
-      : areMembers && policy !== 'Parallel'
+    currentSizeRequest !== undefined && toStoredMilliValue(currentSizeRequest) !== toStoredMilliValue(size)
+      ? `the storage size in volumeClaimTemplates must change from ${currentSizeRequest} to ${size}`
+      : isQuorumCluster && policy !== 'Parallel'
         ? 'clustering requires podManagementPolicy: Parallel, and that field is immutable'
         : undefined;
   if (why === undefined) return undefined;
-  return deletionOf(
+  return buildDeleteAction(
     Builtin.StatefulSet,
     live,
     'Orphan',
@@ -187,17 +222,17 @@ function remade(live: KubeObject, size: Quantity, areMembers: boolean): Due | un
   );
 }
 
-function replaceUnusableCertificate(live: KubeObject, pods: readonly KubeObject[], now: number): Due | undefined {
+function replaceUnusableCertificate(live: KubeObject, pods: readonly KubeObject[], now: number): Action | undefined {
   const pod = findPodWithUnusableCertificate(live, pods, now);
   const why =
     'replacing the Pod because updated Pods cannot connect to it: its TLS certificate has expired or was signed by a CA that has been replaced';
-  return pod === undefined ? undefined : deletionOf(Builtin.Pod, pod, 'Background', why);
+  return pod === undefined ? undefined : buildDeleteAction(Builtin.Pod, pod, 'Background', why);
 }
 
-function unstuck(live: KubeObject, pods: readonly KubeObject[]): Due | undefined {
-  const { updateRevision } = (live['status'] ?? {}) as Counts;
-  const stuck = stuckPod(pods, updateRevision);
-  const pod = stuck ?? (isByHand(live) ? nextMember(live, pods) : undefined);
+function replaceOutdatedPod(live: KubeObject, pods: readonly KubeObject[]): Action | undefined {
+  const { updateRevision } = (live['status'] ?? {}) as WorkloadStatus;
+  const stuck = findFailingOutdatedPod(pods, updateRevision);
+  const pod = stuck ?? (usesOnDeleteStrategy(live) ? nextMemberToReplace(live, pods) : undefined);
   if (pod === undefined) return undefined;
   const why =
     stuck === undefined
@@ -205,5 +240,5 @@ function unstuck(live: KubeObject, pods: readonly KubeObject[]): Due | undefined
       : 'replacing the outdated Pod, because it is failing and blocks the rollout of the StatefulSet';
   // One that answers by now is to be taken in its turn.
   const { resourceVersion } = pod.metadata;
-  return { ...deletionOf(Builtin.Pod, pod, 'Background', why), resourceVersion };
+  return { ...buildDeleteAction(Builtin.Pod, pod, 'Background', why), resourceVersion };
 }

@@ -1,10 +1,10 @@
 import { isSameImage } from '../../../kube/difference.ts';
 import type { KubeObject } from '../../../kube/object.ts';
-import type { Child, Finding } from '../../engine/child.ts';
-import type { Scope } from '../../engine/scope.ts';
-import { isOlder } from '../data/never-older.ts';
-import { versionInTag } from '../data/releases.ts';
-import { imageOf } from './rollout.ts';
+import type { ManagedResource, Observation } from '../../engine/child.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import { isOlderVersion } from '../data/never-older.ts';
+import { versionInImageTag } from '../data/releases.ts';
+import { workloadImage } from './rollout.ts';
 
 /** Workloads of one resource that receive a new image at the same time. */
 export interface UpgradeStage {
@@ -14,7 +14,7 @@ export interface UpgradeStage {
    * Returns true if a workload receives its image without waiting for other stages. A stage needs this if the readiness of
    * another stage depends on it. Otherwise, a broken image could never be replaced.
    */
-  readonly skipsWait?: (own: Finding) => boolean;
+  readonly skipsWait?: (observation: Observation) => boolean;
 }
 
 /**
@@ -25,57 +25,70 @@ export interface UpgradeStage {
  *
  * @param rollbackOrder The order of the stages if the tag of the desired image has a lower version than the current one.
  */
-export function upgradeOrder<Spec>(
+export function orderWorkloadUpgrades<Spec>(
   stages: readonly UpgradeStage[],
   rollbackOrder: 'reverse' | 'same',
-): (child: Child<Spec>) => Child<Spec> {
-  const children = new Map<string, Child<Spec>>();
-  return (child) => {
-    const index = stages.findIndex(({ ids }) => ids.includes(child.id));
-    if (index === -1) return child;
-    children.set(child.id, child);
-    const look = (scope: Scope<Spec>): Finding => {
-      const own = child.look(scope);
-      const change = pendingChange(scope, child, own);
-      if (change === undefined || stages[index]?.skipsWait?.(own) === true) return own;
+): (resource: ManagedResource<Spec>) => ManagedResource<Spec> {
+  const resources = new Map<string, ManagedResource<Spec>>();
+  return (resource) => {
+    const index = stages.findIndex(({ ids }) => ids.includes(resource.id));
+    if (index === -1) return resource;
+    resources.set(resource.id, resource);
+    const observe = (scope: RenderContext<Spec>): Observation => {
+      const observation = resource.observe(scope);
+      const change = pendingChange(scope, resource, observation);
+      if (change === undefined || stages[index]?.skipsWait?.(observation) === true) return observation;
       const predecessors =
         change === 'rollback' && rollbackOrder === 'reverse'
           ? stages.slice(index + 1).toReversed()
           : stages.slice(0, index);
-      for (const other of predecessors.flatMap(({ ids }) => ids.flatMap((id) => children.get(id) ?? []))) {
-        const found = other.look(scope);
-        const isRolledOut = liveObject(scope, other) === undefined || (found.settled && found.is !== 'blocked');
+      for (const other of predecessors.flatMap(({ ids }) => ids.flatMap((id) => resources.get(id) ?? []))) {
+        const otherObservation = other.observe(scope);
+        const isRolledOut =
+          liveObject(scope, other) === undefined ||
+          (otherObservation.completed && otherObservation.health !== 'blocked');
         // After an interrupted upgrade, two workloads can approach a version from opposite sides. Neither waits.
-        const isOpposite = (pendingChange(scope, other, found) ?? change) !== change;
-        if (!isRolledOut && !isOpposite) return waitingFor(found, own, `${child.type.kind}/${child.nameIn(scope)}`);
+        const isOpposite = (pendingChange(scope, other, otherObservation) ?? change) !== change;
+        if (!isRolledOut && !isOpposite)
+          return waitingFor(otherObservation, observation, `${resource.type.kind}/${resource.name(scope)}`);
       }
-      return own;
+      return observation;
     };
-    return { ...child, look };
+    return { ...resource, observe };
   };
 }
 
 /** Returns the direction of an image change that the spec requests and that is not applied yet. */
 function pendingChange<Spec>(
-  scope: Scope<Spec>,
-  child: Child<Spec>,
-  { due }: Finding,
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  { action }: Observation,
 ): 'upgrade' | 'rollback' | undefined {
-  const live = liveObject(scope, child);
-  if (live === undefined || due?.verb !== 'apply' || due.cause !== 'desiredState') return undefined;
-  const [current = '', desired = ''] = [live, due.object].map(imageOf);
+  const live = liveObject(scope, resource);
+  if (live === undefined || action?.verb !== 'apply' || action.cause !== 'desiredState') return undefined;
+  const [current = '', desired = ''] = [live, action.object].map(workloadImage);
   if (isSameImage(desired, current)) return undefined;
-  const [from, to] = [current, desired].map(versionInTag);
-  return from !== undefined && to !== undefined && isOlder(to, from) ? 'rollback' : 'upgrade';
+  const [from, to] = [current, desired].map(versionInImageTag);
+  return from !== undefined && to !== undefined && isOlderVersion(to, from) ? 'rollback' : 'upgrade';
 }
 
-function liveObject<Spec>(scope: Scope<Spec>, child: Child<Spec>): KubeObject | undefined {
-  return scope.lookup.get(child.type, { namespace: scope.namespace, name: child.nameIn(scope) });
+function liveObject<Spec>(scope: RenderContext<Spec>, resource: ManagedResource<Spec>): KubeObject | undefined {
+  return scope.lookup.get(resource.type, { namespace: scope.namespace, name: resource.name(scope) });
 }
 
 /** Withholds the update, and reports the state of the blocking workload as the cause. */
-function waitingFor(blocker: Finding, { due: _, ...own }: Finding, name: string): Finding {
-  const { reason, by, stalled = false, troubled = false } = blocker;
+function waitingFor(blocker: Observation, { action: _, ...observation }: Observation, name: string): Observation {
+  const { reason, involvedObject, stalled = false, warning = false } = blocker;
   const message = `${name} keeps its current image until the workload that must be upgraded first has finished its rollout; ${blocker.message}`;
-  return { ...own, is: 'progressing', settled: false, rolling: true, reason, message, by, stalled, troubled };
+  return {
+    ...observation,
+    health: 'progressing',
+    completed: false,
+    rollingOut: true,
+    reason,
+    message,
+    involvedObject,
+    stalled,
+    warning,
+  };
 }

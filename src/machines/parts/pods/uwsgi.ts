@@ -1,71 +1,95 @@
-import type { Files } from '../../engine/child.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { ini, type Ini, type Text } from '../../engine/text.ts';
+import type { FileTemplates } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import { iniTemplate, type IniSections, type SecretTemplate } from '../../engine/text.ts';
 import { tlsPort } from '../../engine/reached.ts';
-import { shareOfApi } from '../availability.ts';
-import { apiUsesEventlet, releaseFor, type Imaged } from '../data/releases.ts';
-import { apiCertificateOf } from '../tls/served.ts';
-import { answersPlain, portsOf, tlsDirectory } from '../tls/api-tls.ts';
-import type { Secured } from '../spec.ts';
-import { httpProbes, type Mount, type Program } from './pod-spec.ts';
-import { bin } from './program.ts';
-import { asksDatabase, readyPath, readyScript, type Asking } from './ready.ts';
+import { apiCpuRequest } from '../availability.ts';
+import { apiUsesEventlet, desiredRelease, type ImageSpec } from '../data/releases.ts';
+import { apiCertificateSecretName } from '../tls/served.ts';
+import { isPlainHttpServed, apiPortsForTlsMode, apiCertificateDirectory } from '../tls/api-tls.ts';
+import type { TlsSpec } from '../spec.ts';
+import { httpProbes, type ContainerMount, type ContainerOptions } from './pod-spec.ts';
+import { kollaVenvBinary } from './program.ts';
+import {
+  databaseReadinessProbe,
+  readinessPath,
+  databaseReadinessScript,
+  type DatabaseConfigLocation,
+} from './ready.ts';
 
-interface Server extends Asking {
+interface UwsgiServerOptions extends DatabaseConfigLocation {
   readonly module: string;
   readonly port: number;
   /** Tells the application when the server began, as the same number in each process. */
   readonly startTime?: boolean;
   /** Whether bodies are as large as disks, and work goes on after the answer. */
-  readonly transfers?: boolean;
+  readonly handlesLargeTransfers?: boolean;
 }
 
 /** What a service under uwsgi reads, for the Secret `-config`; `name` where it has several servers. */
-export function uwsgiFiles<Spec>(scope: Scope<Spec>, server: Server, name = 'uwsgi.ini'): Files {
-  return { [name]: uwsgi(server, scope.cr.spec as Secured), 'ready.py': [readyScript(scope, server)] };
+export function uwsgiConfigFiles<Spec>(
+  scope: RenderContext<Spec>,
+  server: UwsgiServerOptions,
+  name = 'uwsgi.ini',
+): FileTemplates {
+  return {
+    [name]: renderUwsgiConfig(server, scope.cr.spec as TlsSpec),
+    'ready.py': [databaseReadinessScript(scope, server)],
+  };
 }
 
 /** Paths that the application answers by itself; `alive` is `up` unless said otherwise. */
-export interface Answers {
-  readonly up: string;
-  readonly alive?: string;
+export interface HealthCheckPaths {
+  readonly startupPath: string;
+  readonly livenessPath?: string;
 }
 
 /** The server as a program. */
-export function uwsgiProgram<Spec>(
-  scope: Scope<Spec>,
-  part: { readonly directory: string; readonly port: number; readonly answers: Answers; readonly ini?: string },
-): Pick<Program, 'command' | 'ports' | 'startup' | 'readiness' | 'liveness' | 'requests'> & {
-  readonly mounts: readonly Mount[];
+export function uwsgiContainerOptions<Spec>(
+  scope: RenderContext<Spec>,
+  options: {
+    readonly directory: string;
+    readonly port: number;
+    readonly healthPaths: HealthCheckPaths;
+    readonly ini?: string;
+  },
+): Pick<ContainerOptions, 'command' | 'ports' | 'startup' | 'readiness' | 'liveness' | 'requests'> & {
+  readonly mounts: readonly ContainerMount[];
 } {
-  const { directory, port, answers, ini: name = 'uwsgi.ini' } = part;
-  const secret = childName(scope, 'config');
-  const file = (each: string): Mount => ({ at: `${directory}/${each}`, secret, file: each });
-  const secured = scope.cr.spec as Secured;
-  const isPlain = answersPlain(secured);
-  const probes = httpProbes(isPlain ? port : tlsPort(port), answers.up, answers.alive, isPlain ? 'HTTP' : 'HTTPS');
+  const { directory, port, healthPaths, ini: name = 'uwsgi.ini' } = options;
+  const secret = managedResourceName(scope, 'config');
+  const file = (fileName: string): ContainerMount => ({ path: `${directory}/${fileName}`, secret, file: fileName });
+  const tlsSpec = scope.cr.spec as TlsSpec;
+  const servesPlainHttp = isPlainHttpServed(tlsSpec);
+  const probes = httpProbes(
+    servesPlainHttp ? port : tlsPort(port),
+    healthPaths.startupPath,
+    healthPaths.livenessPath,
+    servesPlainHttp ? 'HTTP' : 'HTTPS',
+  );
   // In the application's own interpreter, or all that both load would be there twice.
-  const beside = ['--single-interpreter', '--mount', `${readyPath}=${directory}/ready.py`];
-  const isEventlet = apiUsesEventlet(scope.kind, releaseFor(scope as Scope<Imaged>));
+  const readinessAppArguments = ['--single-interpreter', '--mount', `${readinessPath}=${directory}/ready.py`];
+  const isEventlet = apiUsesEventlet(scope.kind, desiredRelease(scope as RenderContext<ImageSpec>));
   return {
     command: [
-      bin('uwsgi'),
+      kollaVenvBinary('uwsgi'),
       '--ini',
       `${directory}/${name}`,
       ...(isEventlet ? eventletArguments : []),
-      ...beside,
+      ...readinessAppArguments,
       '--route',
-      `^${readyPath}$ setapp:${readyPath}`,
+      `^${readinessPath}$ setapp:${readinessPath}`,
     ],
-    ports: portsOf(secured, port),
-    requests: { ...shareOfApi(scope), ...(isEventlet ? { memory: '320Mi' } : {}) },
+    ports: apiPortsForTlsMode(tlsSpec, port),
+    requests: { ...apiCpuRequest(scope), ...(isEventlet ? { memory: '320Mi' } : {}) },
     // mutation-site: api-without-probes
     ...probes,
-    ...asksDatabase(probes),
+    ...databaseReadinessProbe(probes),
     mounts: [
       file(name),
       file('ready.py'),
-      ...(secured.tls === undefined ? [] : [{ at: tlsDirectory, secret: apiCertificateOf(scope) }]),
+      ...(tlsSpec.tls === undefined
+        ? []
+        : [{ path: apiCertificateDirectory, secret: apiCertificateSecretName(scope) }]),
     ],
   };
 }
@@ -75,7 +99,7 @@ export function uwsgiProgram<Spec>(
  * uWSGI starts with one and adds another only after 60 s of continuous load. It removes the oldest process after 60 idle
  * seconds and counts a process that is still loading as idle, so this period must exceed the loading time.
  */
-const requests = { processes: 4, cheaper: 1, 'cheaper-overload': 60, threads: 8 };
+const defaultWorkerOptions = { processes: 4, cheaper: 1, 'cheaper-overload': 60, threads: 8 };
 
 /**
  * An application that eventlet patches must not run in several native threads, so it gets two processes instead. These
@@ -87,7 +111,7 @@ const eventletArguments = ['--threads', '1', '--cheaper', '2'];
  * A transfer has a thread for as long as it takes, and probes need one, too. No process is ended for being idle: an import
  * may go on in it. Who sends may stop for a while (4 s by default), and in pieces larger than 1 MiB.
  */
-const transfers = {
+const transferWorkerOptions = {
   processes: 2,
   threads: 32,
   'socket-timeout': 600,
@@ -99,12 +123,15 @@ const transfers = {
  * A worker shakes hands only when it is free, and gateways wait ten seconds for that. So uwsgi's router does it, a process of
  * its own; not before transfers, which have threads to spare.
  */
-function underTLS({ port, transfers: isForTransfers }: Pick<Server, 'port' | 'transfers'>): Ini[string] {
-  const served = `0.0.0.0:${tlsPort(port)},${tlsDirectory}/tls.crt,${tlsDirectory}/tls.key`;
-  if (isForTransfers === true) return { 'https-socket': served };
+function tlsListenerOptions({
+  port,
+  handlesLargeTransfers: isForTransfers,
+}: Pick<UwsgiServerOptions, 'port' | 'handlesLargeTransfers'>): IniSections[string] {
+  const listener = `0.0.0.0:${tlsPort(port)},${apiCertificateDirectory}/tls.crt,${apiCertificateDirectory}/tls.key`;
+  if (isForTransfers === true) return { 'https-socket': listener };
   const socket = '/tmp/uwsgi.sock';
   return {
-    https: served,
+    https: listener,
     socket,
     'http-to': socket,
     'http-timeout': 600,
@@ -114,15 +141,18 @@ function underTLS({ port, transfers: isForTransfers }: Pick<Server, 'port' | 'tr
 }
 
 /** uwsgi for one WSGI module. */
-export function uwsgi(part: Omit<Server, keyof Asking>, secured: Secured = {}): Text {
-  return ini({
+export function renderUwsgiConfig(
+  options: Omit<UwsgiServerOptions, keyof DatabaseConfigLocation>,
+  tlsSpec: TlsSpec = {},
+): SecretTemplate {
+  return iniTemplate({
     uwsgi: {
-      ...(answersPlain(secured) ? { 'http-socket': `0.0.0.0:${part.port}` } : {}),
-      ...(secured.tls === undefined ? {} : underTLS(part)),
-      module: part.module,
+      ...(isPlainHttpServed(tlsSpec) ? { 'http-socket': `0.0.0.0:${options.port}` } : {}),
+      ...(tlsSpec.tls === undefined ? {} : tlsListenerOptions(options)),
+      module: options.module,
       virtualenv: '/var/lib/kolla/venv',
       master: true,
-      ...(part.transfers === true ? transfers : requests),
+      ...(options.handlesLargeTransfers === true ? transferWorkerOptions : defaultWorkerOptions),
       'enable-threads': true,
       'lazy-apps': true,
       'thunder-lock': true,
@@ -135,7 +165,7 @@ export function uwsgi(part: Omit<Server, keyof Asking>, secured: Secured = {}): 
       // Clients that keep a connection otherwise lose requests when a worker closes it.
       'add-header': 'Connection: close',
       'log-x-forwarded-for': true,
-      ...(part.startTime === true ? { 'start-time': '%t' } : {}),
+      ...(options.startTime === true ? { 'start-time': '%t' } : {}),
       'route-user-agent': '^kube-probe.* donotlog:',
     },
   });

@@ -1,20 +1,29 @@
 import type { V1DeploymentSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
 import { mentioning, numbersIn } from '../../../../test/support/messages.ts';
-import { digest, now, otherDigest, pod } from '../../../../test/support/scope.ts';
-import { type Spec, scope, common, api, set, stored, up, once } from '../../../../test/support/some-workload.ts';
+import { digest, now, digestWithOtherKey, buildComponentPod } from '../../../../test/support/scope.ts';
+import {
+  type WorkloadFixtureSpec,
+  workloadRenderContext,
+  commonWorkloadOptions,
+  deploymentFixture,
+  statefulSetFixture,
+  buildLiveWorkload,
+  readyWorkloadStatus,
+  previouslyCompletedOverrides,
+} from '../../../../test/support/some-workload.ts';
 import { type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../engine/annotations.ts';
-import type { Child } from '../../engine/child.ts';
-import { daemonSet } from './daemon-set.ts';
-import { deployment } from './workload.ts';
+import type { ManagedResource } from '../../engine/child.ts';
+import { daemonSetResource } from './daemon-set.ts';
+import { deploymentResource } from './workload.ts';
 
 describe('a Deployment', () => {
   it('does not count as serving just after its program has failed, and is asked again once that is over', () => {
-    const answersSince = now - 4000;
+    const readySince = now - 4000;
     const status = {
       phase: 'Running',
-      conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: new Date(answersSince).toISOString() }],
+      conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: new Date(readySince).toISOString() }],
       containerStatuses: [
         {
           name: 'api',
@@ -25,58 +34,91 @@ describe('a Deployment', () => {
         },
       ],
     };
-    const objects = [stored(api, {}, up), pod('api', status)];
-    expect(api.look(scope({ objects }))).toMatchObject({ is: 'ready', serves: false, wakeAt: answersSince + 10_000 });
-    expect(api.look(scope({ objects, now: answersSince + 10_000 }))).toMatchObject({ is: 'ready', serves: true });
+    const objects = [buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus), buildComponentPod('api', status)];
+    expect(deploymentFixture.observe(workloadRenderContext({ objects }))).toMatchObject({
+      health: 'ready',
+      available: false,
+      requeueAt: readySince + 10_000,
+    });
+    expect(deploymentFixture.observe(workloadRenderContext({ objects, now: readySince + 10_000 }))).toMatchObject({
+      health: 'ready',
+      available: true,
+    });
   });
 
   it('is complete with every replica of the present template available, and that is learned', () => {
-    const found = api.look(scope({ objects: [stored(api, {}, up)] }));
-    expect(found).toMatchObject({
-      is: 'ready',
-      settled: true,
-      learned: { completed: { api: 'image:1' } },
+    const observation = deploymentFixture.observe(
+      workloadRenderContext({ objects: [buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus)] }),
+    );
+    expect(observation).toMatchObject({
+      health: 'ready',
+      completed: true,
+      checkpointPatch: { completed: { api: 'image:1' } },
       message: mentioning('Deployment/a-api'),
     });
-    expect(numbersIn(found.message)).toEqual([1, 1]);
+    expect(numbersIn(observation.message)).toEqual([1, 1]);
   });
 
   it.each([
     { what: 'nothing is said yet', status: {} },
-    { what: 'the change is not seen yet', status: { ...up, observedGeneration: 1 } },
-    { what: 'a replica is not available', status: { ...up, availableReplicas: 0 }, reason: 'Degraded' },
-    { what: 'an old replica is left', status: { ...up, replicas: 2 } },
-    { what: 'a replica is of the old template', status: { ...up, updatedReplicas: 0 } },
+    { what: 'the change is not seen yet', status: { ...readyWorkloadStatus, observedGeneration: 1 } },
+    {
+      what: 'a replica is not available',
+      status: { ...readyWorkloadStatus, availableReplicas: 0 },
+      reason: 'Degraded',
+    },
+    { what: 'an old replica is left', status: { ...readyWorkloadStatus, replicas: 2 } },
+    { what: 'a replica is of the old template', status: { ...readyWorkloadStatus, updatedReplicas: 0 } },
   ])('is not complete where $what, and settled only if it once was', ({ status, reason = 'RollingOut' }) => {
-    const objects = [stored(api, {}, status)];
-    expect(api.look(scope({ objects }))).toMatchObject({ is: 'progressing', settled: false, reason: 'RollingOut' });
-    expect(api.look(scope({ objects, ...once }))).toMatchObject({ is: 'progressing', settled: true, reason });
-    const other = { record: { completed: { api: 'image:0' } } };
-    expect(api.look(scope({ objects, ...other })).settled).toBe(false);
+    const objects = [buildLiveWorkload(deploymentFixture, {}, status)];
+    expect(deploymentFixture.observe(workloadRenderContext({ objects }))).toMatchObject({
+      health: 'progressing',
+      completed: false,
+      reason: 'RollingOut',
+    });
+    expect(
+      deploymentFixture.observe(workloadRenderContext({ objects, ...previouslyCompletedOverrides })),
+    ).toMatchObject({ health: 'progressing', completed: true, reason });
+    const other = { checkpoint: { completed: { api: 'image:0' } } };
+    expect(deploymentFixture.observe(workloadRenderContext({ objects, ...other })).completed).toBe(false);
   });
 
   it('of four and more takes none away in a rollout before another answers; of fewer that is so by default', () => {
-    const spec = (replicas: number) => stored(deployment({ ...common, replicas: () => replicas }))['spec'];
+    const spec = (replicas: number) =>
+      buildLiveWorkload(deploymentResource({ ...commonWorkloadOptions, replicas: () => replicas }))['spec'];
     expect(spec(4)).toMatchObject({ strategy: { rollingUpdate: { maxUnavailable: 0 } } });
     expect(spec(3)).not.toHaveProperty('strategy');
   });
 
   it('with no replicas is complete with none', () => {
     const none = { observedGeneration: 2 };
-    expect(api.look(scope({ spec: { replicas: 0 }, objects: [stored(api, { replicas: 0 }, none)] })).is).toBe('ready');
+    expect(
+      deploymentFixture.observe(
+        workloadRenderContext({
+          spec: { replicas: 0 },
+          objects: [buildLiveWorkload(deploymentFixture, { replicas: 0 }, none)],
+        }),
+      ).health,
+    ).toBe('ready');
   });
 
   it('is not complete for an image that it does not run yet', () => {
-    const found = api.look(scope({ spec: { image: 'image:2' }, objects: [stored(api, {}, up)], ...once }));
-    expect(found).toMatchObject({
-      is: 'progressing',
-      settled: false,
-      due: { verb: 'apply', cause: 'desiredState' },
+    const observation = deploymentFixture.observe(
+      workloadRenderContext({
+        spec: { image: 'image:2' },
+        objects: [buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus)],
+        ...previouslyCompletedOverrides,
+      }),
+    );
+    expect(observation).toMatchObject({
+      health: 'progressing',
+      completed: false,
+      action: { verb: 'apply', cause: 'desiredState' },
     });
   });
 
   it('tells of the Pod that cannot come up, or of what the controller says', () => {
-    const crash = pod('api', {
+    const crash = buildComponentPod('api', {
       containerStatuses: [
         {
           name: 'api',
@@ -85,24 +127,36 @@ describe('a Deployment', () => {
         },
       ],
     });
-    const objects = [stored(api, {}, { ...up, availableReplicas: 0 })];
-    expect(api.look(scope({ objects: [...objects, crash] }))).toMatchObject({
+    const objects = [buildLiveWorkload(deploymentFixture, {}, { ...readyWorkloadStatus, availableReplicas: 0 })];
+    expect(deploymentFixture.observe(workloadRenderContext({ objects: [...objects, crash] }))).toMatchObject({
       reason: 'CrashLoopBackOff',
-      by: { kind: 'Pod' },
+      involvedObject: { kind: 'Pod' },
       message: mentioning('Deployment/a-api', 'Pod/a-api-x', 'CrashLoopBackOff', 42, 'boom'),
     });
     const conditions = [{ type: 'ReplicaFailure', status: 'True', reason: 'FailedCreate', message: 'exceeded quota' }];
-    expect(api.look(scope({ objects: [stored(api, {}, { ...up, availableReplicas: 0, conditions })] }))).toMatchObject({
+    expect(
+      deploymentFixture.observe(
+        workloadRenderContext({
+          objects: [
+            buildLiveWorkload(deploymentFixture, {}, { ...readyWorkloadStatus, availableReplicas: 0, conditions }),
+          ],
+        }),
+      ),
+    ).toMatchObject({
       reason: 'FailedCreate',
       message: mentioning('Deployment/a-api', 'exceeded quota'),
     });
   });
 
   it('counts no Pod of the template before, and tells of the newest Pod, not of what is left of an evicted one', () => {
-    const evicted = pod('api', { phase: 'Failed', reason: 'Evicted' });
-    const other = pod('api', { containerStatuses: [{ name: 'api', state: { waiting: { reason: 'ErrImagePull' } } }] });
-    const status = { ...up, replicas: 2, unavailableReplicas: 1 };
-    const { reason, message } = api.look(scope({ objects: [stored(api, {}, status), evicted, other] }));
+    const evicted = buildComponentPod('api', { phase: 'Failed', reason: 'Evicted' });
+    const other = buildComponentPod('api', {
+      containerStatuses: [{ name: 'api', state: { waiting: { reason: 'ErrImagePull' } } }],
+    });
+    const status = { ...readyWorkloadStatus, replicas: 2, unavailableReplicas: 1 };
+    const { reason, message } = deploymentFixture.observe(
+      workloadRenderContext({ objects: [buildLiveWorkload(deploymentFixture, {}, status), evicted, other] }),
+    );
     expect({ reason, counts: numbersIn(message) }).toEqual({ reason: 'ErrImagePull', counts: [0, 1] });
   });
 
@@ -114,24 +168,36 @@ describe('a Deployment', () => {
     const conditions = [{ type: 'Ready', status: 'False', lastTransitionTime: at(unreadySeconds) }];
     const state = { running: { startedAt: at(0) } };
     const failed = { name: 'api', ready: false, restartCount: 1, state, lastState: { terminated: { exitCode: 1 } } };
-    const silent = pod('api', { phase: 'Running', conditions, containerStatuses: [failed] });
-    const objects = [stored(api, {}, { ...up, availableReplicas: 0 }), silent];
-    expect(api.look(scope({ objects, ...once }))).toMatchObject({ reason });
+    const unreadyPod = buildComponentPod('api', { phase: 'Running', conditions, containerStatuses: [failed] });
+    const objects = [
+      buildLiveWorkload(deploymentFixture, {}, { ...readyWorkloadStatus, availableReplicas: 0 }),
+      unreadyPod,
+    ];
+    expect(
+      deploymentFixture.observe(workloadRenderContext({ objects, ...previouslyCompletedOverrides })),
+    ).toMatchObject({ reason });
   });
 
   it('that was complete names the Pod that does not answer, and its node', () => {
     const conditions = [{ type: 'Ready', status: 'False' }];
-    const silent = { ...pod('api', { phase: 'Running', conditions }), nodeName: 'one' };
-    const objects = [stored(api, {}, { ...up, availableReplicas: 0 }), silent];
-    expect(api.look(scope({ objects, ...once }))).toMatchObject({
+    const unreadyPod = { ...buildComponentPod('api', { phase: 'Running', conditions }), nodeName: 'one' };
+    const objects = [
+      buildLiveWorkload(deploymentFixture, {}, { ...readyWorkloadStatus, availableReplicas: 0 }),
+      unreadyPod,
+    ];
+    expect(
+      deploymentFixture.observe(workloadRenderContext({ objects, ...previouslyCompletedOverrides })),
+    ).toMatchObject({
       reason: 'Degraded',
-      by: { kind: 'Pod', name: 'a-api-x' },
+      involvedObject: { kind: 'Pod', name: 'a-api-x' },
       message: mentioning('Deployment/a-api', 'Pod/a-api-x', 'Node/one'),
     });
-    const refusals = { [silent.metadata.uid ?? '']: 'Readiness probe failed: the volume is nearly full' };
-    expect(api.look(scope({ objects, refusals, ...once })).message).toContain(
-      'Readiness probe failed: the volume is nearly full',
-    );
+    const refusals = { [unreadyPod.metadata.uid ?? '']: 'Readiness probe failed: the volume is nearly full' };
+    expect(
+      deploymentFixture.observe(
+        workloadRenderContext({ objects, podDiagnoses: refusals, ...previouslyCompletedOverrides }),
+      ).message,
+    ).toContain('Readiness probe failed: the volume is nearly full');
   });
 
   it.each([
@@ -139,124 +205,173 @@ describe('a Deployment', () => {
     { what: 'an empty list', spec: { tolerations: [] } },
     { what: 'a fraction of a core', spec: { cpu: '0.7' }, stored: '700m' },
   ])('is not applied again where the spec says $what', (row) => {
-    const found = stored(api, row.spec, up);
-    const text = JSON.stringify(found).replaceAll('"0.7"', `"${row.stored}"`);
-    expect(api.look(scope({ spec: row.spec, objects: [JSON.parse(text) as KubeObject] })).due).toBeUndefined();
+    const liveObject = buildLiveWorkload(deploymentFixture, row.spec, readyWorkloadStatus);
+    const text = JSON.stringify(liveObject).replaceAll('"0.7"', `"${row.stored}"`);
+    expect(
+      deploymentFixture.observe(workloadRenderContext({ spec: row.spec, objects: [JSON.parse(text) as KubeObject] }))
+        .action,
+    ).toBeUndefined();
   });
 
   it('is brought back where somebody changed it, with both values in the reason', () => {
-    const changed = stored(api, {}, up);
+    const changed = buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus);
     (changed['spec'] as { replicas: number }).replicas = 7;
-    const { due } = api.look(scope({ objects: [changed] }));
-    expect(due).toMatchObject({ verb: 'apply', why: mentioning('spec.replicas', 7, 1) });
-    expect(due).not.toMatchObject({ cause: expect.anything() });
+    const { action } = deploymentFixture.observe(workloadRenderContext({ objects: [changed] }));
+    expect(action).toMatchObject({ verb: 'apply', why: mentioning('spec.replicas', 7, 1) });
+    expect(action).not.toMatchObject({ cause: expect.anything() });
   });
 
   it('restarts its Pods for another configuration, and for no other digest key', () => {
-    const objects = [stored(api, {}, up)];
-    const restarted = api.look(scope({ objects, spec: { config: 'other' } })).due;
+    const objects = [buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus)];
+    const restarted = deploymentFixture.observe(workloadRenderContext({ objects, spec: { config: 'other' } })).action;
     const templateOf = (due: typeof restarted) =>
       due !== undefined && 'object' in due
         ? (due.object['spec'] as { template: { metadata: { annotations: Record<string, string> } } }).template.metadata
         : undefined;
     expect(templateOf(restarted)?.annotations[Annotation.config]).toBe(digest('other'));
-    const otherKey = api.look(scope({ objects, digest: otherDigest })).due;
+    const otherKey = deploymentFixture.observe(workloadRenderContext({ objects, digest: digestWithOtherKey })).action;
     expect(templateOf(otherKey)?.annotations[Annotation.config]).toBe(digest('config'));
   });
 
   it('restarts its Pods for another configuration also after the digest key was lost', () => {
-    const look = (live: KubeObject, config = 'config') =>
-      api.look(scope({ objects: [live], digest: otherDigest, spec: { config } })).due as { object: KubeObject };
-    const { object } = look(stored(api, {}, up));
-    const kept = { ...stored(api, {}, up), metadata: { ...object.metadata, uid: 'u', generation: 2 } };
-    const mine = (config: string) => ({
+    const actionFor = (live: KubeObject, config = 'config') =>
+      deploymentFixture.observe(
+        workloadRenderContext({ objects: [live], digest: digestWithOtherKey, spec: { config } }),
+      ).action as { object: KubeObject };
+    const { object } = actionFor(buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus));
+    const updated = {
+      ...buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus),
+      metadata: { ...object.metadata, uid: 'u', generation: 2 },
+    };
+    const withConfigDigest = (config: string) => ({
       spec: { template: { metadata: { annotations: { [Annotation.config]: config } } } },
     });
-    expect(object).toMatchObject(mine(digest('config')));
-    expect(look(kept, 'other').object).toMatchObject(mine(otherDigest('other')));
+    expect(object).toMatchObject(withConfigDigest(digest('config')));
+    expect(actionFor(updated, 'other').object).toMatchObject(withConfigDigest(digestWithOtherKey('other')));
   });
 
   it('lets a Pod that others call answer for a while when another takes its place, where one does', () => {
-    const listens = (given: ReturnType<typeof scope>) => {
-      const spec = common.pod(given);
+    const podWithPort = (context: ReturnType<typeof workloadRenderContext>) => {
+      const spec = commonWorkloadOptions.pod(context);
       const ports = [{ containerPort: 80 }];
-      return { ...spec, containers: spec.containers.map((one) => ({ ...one, ports })) };
+      return { ...spec, containers: spec.containers.map((container) => ({ ...container, ports })) };
     };
-    const containerOf = (child: Child<Spec>) =>
-      (stored(child)['spec'] as V1DeploymentSpec).template.spec?.containers[0];
+    const containerOf = (resource: ManagedResource<WorkloadFixtureSpec>) =>
+      (buildLiveWorkload(resource)['spec'] as V1DeploymentSpec).template.spec?.containers[0];
     const lifecycle = { preStop: { sleep: { seconds: 5 } } };
-    expect(containerOf(deployment({ ...common, pod: listens }))).toMatchObject({ lifecycle });
-    expect(containerOf(deployment({ ...common, pod: listens, strategy: 'Recreate' }))).not.toHaveProperty('lifecycle');
-    expect(containerOf(api)).not.toHaveProperty('lifecycle');
+    expect(containerOf(deploymentResource({ ...commonWorkloadOptions, pod: podWithPort }))).toMatchObject({
+      lifecycle,
+    });
+    expect(
+      containerOf(deploymentResource({ ...commonWorkloadOptions, pod: podWithPort, strategy: 'Recreate' })),
+    ).not.toHaveProperty('lifecycle');
+    expect(containerOf(deploymentFixture)).not.toHaveProperty('lifecycle');
   });
 
   it('none of whose Pods is let in quotes the cluster, once that was asked for', () => {
-    const live = stored(set, {}, { ...up, replicas: 0, readyReplicas: 0, updatedReplicas: 0 });
+    const live = buildLiveWorkload(
+      statefulSetFixture,
+      {},
+      { ...readyWorkloadStatus, replicas: 0, readyReplicas: 0, updatedReplicas: 0 },
+    );
     const unexplained = { uid: live.metadata.uid, namespace: 'ns' };
-    expect(set.look(scope({ objects: [live] }))).toMatchObject({ reason: 'RollingOut', unexplained });
+    expect(statefulSetFixture.observe(workloadRenderContext({ objects: [live] }))).toMatchObject({
+      reason: 'RollingOut',
+      pendingDiagnosis: unexplained,
+    });
     const refusals = { [live.metadata.uid ?? '']: 'pods "a-api-0" is forbidden: exceeded quota: small' };
-    expect(set.look(scope({ objects: [live], refusals }))).toMatchObject({
+    expect(
+      statefulSetFixture.observe(workloadRenderContext({ objects: [live], podDiagnoses: refusals })),
+    ).toMatchObject({
       reason: 'FailedCreate',
       stalled: true,
       message: mentioning('StatefulSet/a-api', 'pods "a-api-0" is forbidden: exceeded quota: small'),
-      unexplained,
+      pendingDiagnosis: unexplained,
     });
     // One that only starts is no riddle.
-    const starts = pod('api', { phase: 'Pending', containerStatuses: [{ name: 'api', ready: false }] });
-    expect(set.look(scope({ objects: [live, starts] }))).not.toHaveProperty('unexplained');
+    const startingPod = buildComponentPod('api', {
+      phase: 'Pending',
+      containerStatuses: [{ name: 'api', ready: false }],
+    });
+    expect(statefulSetFixture.observe(workloadRenderContext({ objects: [live, startingPod] }))).not.toHaveProperty(
+      'unexplained',
+    );
   });
 
   it('that is being deleted is waited for, and one of a stranger left alone', () => {
-    const going = stored(api, {}, up);
-    going.metadata.deletionTimestamp = 'now';
-    expect(api.look(scope({ objects: [going] }))).toMatchObject({ is: 'absent', reason: 'Terminating' });
-    expect(api.look(scope({ objects: [going] })).due).toBeUndefined();
-    const strange = stored(api, {}, up);
-    strange.metadata.ownerReferences = [{ apiVersion: 'x', kind: 'Helm', name: 'h', uid: 'other', controller: true }];
-    const found = api.look(scope({ objects: [strange] }));
-    expect(found).toMatchObject({ is: 'failed', stalled: true, reason: 'NameConflict' });
-    expect(found.message).toContain('Helm/h');
-    expect(found.due).toBeUndefined();
+    const terminating = buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus);
+    terminating.metadata.deletionTimestamp = 'now';
+    expect(deploymentFixture.observe(workloadRenderContext({ objects: [terminating] }))).toMatchObject({
+      health: 'absent',
+      reason: 'Terminating',
+    });
+    expect(deploymentFixture.observe(workloadRenderContext({ objects: [terminating] })).action).toBeUndefined();
+    const foreignOwned = buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus);
+    foreignOwned.metadata.ownerReferences = [
+      { apiVersion: 'x', kind: 'Helm', name: 'h', uid: 'other', controller: true },
+    ];
+    const observation = deploymentFixture.observe(workloadRenderContext({ objects: [foreignOwned] }));
+    expect(observation).toMatchObject({ health: 'failed', stalled: true, reason: 'NameConflict' });
+    expect(observation.message).toContain('Helm/h');
+    expect(observation.action).toBeUndefined();
   });
 });
 
 describe('a Pod that does not end', () => {
-  const going = (ms: number) => {
-    const found = pod('api', { phase: 'Running' });
+  const terminatingPod = (ms: number) => {
+    const base = buildComponentPod('api', { phase: 'Running' });
     const deletionTimestamp = new Date(now + ms).toISOString();
-    return { ...found, nodeName: 'gone', metadata: { ...found.metadata, deletionTimestamp } };
+    return { ...base, nodeName: 'gone', metadata: { ...base.metadata, deletionTimestamp } };
   };
-  const seen = (ms: number) =>
-    api.look(scope({ objects: [stored(api, {}, { ...up, availableReplicas: 0 }), going(ms)], ...once }));
+  const observeAt = (ms: number) =>
+    deploymentFixture.observe(
+      workloadRenderContext({
+        objects: [
+          buildLiveWorkload(deploymentFixture, {}, { ...readyWorkloadStatus, availableReplicas: 0 }),
+          terminatingPod(ms),
+        ],
+        ...previouslyCompletedOverrides,
+      }),
+    );
 
   it('is waited for until it is half a minute late', () => {
-    expect(seen(-10_000)).toMatchObject({ reason: 'Degraded', wakeAt: now + 20_000 });
-    expect(seen(-10_000).stalled).toBeUndefined();
+    expect(observeAt(-10_000)).toMatchObject({ reason: 'Degraded', requeueAt: now + 20_000 });
+    expect(observeAt(-10_000).stalled).toBeUndefined();
   });
 
   it('needs a person then, who is told the node and what to do', () => {
-    const found = seen(-30_000);
-    expect(found).toMatchObject({ stalled: true, reason: 'PodStuckTerminating', by: { kind: 'Pod', name: 'a-api-x' } });
-    expect(found.message).toContain('kubectl get node gone');
+    const observation = observeAt(-30_000);
+    expect(observation).toMatchObject({
+      stalled: true,
+      reason: 'PodStuckTerminating',
+      involvedObject: { kind: 'Pod', name: 'a-api-x' },
+    });
+    expect(observation.message).toContain('kubectl get node gone');
   });
 
   it('does not get the advice for a StatefulSet if it belongs to a DaemonSet', () => {
-    const daemons = daemonSet<Spec>(common);
+    const daemonSetUnderTest = daemonSetResource<WorkloadFixtureSpec>(commonWorkloadOptions);
     const status = { observedGeneration: 2, desiredNumberScheduled: 1 };
-    expect(daemons.look(scope({ objects: [stored(daemons, {}, status), going(-30_000)] }))).toMatchObject({
+    expect(
+      daemonSetUnderTest.observe(
+        workloadRenderContext({
+          objects: [buildLiveWorkload(daemonSetUnderTest, {}, status), terminatingPod(-30_000)],
+        }),
+      ),
+    ).toMatchObject({
       stalled: true,
       reason: 'NodePodStuckTerminating',
-      by: { kind: 'Pod', name: 'a-api-x' },
+      involvedObject: { kind: 'Pod', name: 'a-api-x' },
     });
   });
 });
 
 describe('a DaemonSet', () => {
-  const daemons = daemonSet<Spec>({
-    ...common,
-    pod: (given) => ({ ...common.pod(given), nodeSelector: { 'openstack.k8s.io/network': 'ns.a' } }),
+  const daemonSetUnderTest = daemonSetResource<WorkloadFixtureSpec>({
+    ...commonWorkloadOptions,
+    pod: (context) => ({ ...commonWorkloadOptions.pod(context), nodeSelector: { 'openstack.k8s.io/network': 'ns.a' } }),
   });
-  const everywhere = {
+  const rolledOut = {
     observedGeneration: 2,
     desiredNumberScheduled: 2,
     updatedNumberScheduled: 2,
@@ -264,22 +379,22 @@ describe('a DaemonSet', () => {
   };
 
   it.each([
-    { what: 'one Pod on each node', status: everywhere, is: 'ready', counts: [2, 2] },
+    { what: 'one Pod on each node', status: rolledOut, is: 'ready', counts: [2, 2] },
     {
       what: 'a node without',
-      status: { ...everywhere, numberAvailable: 1 },
+      status: { ...rolledOut, numberAvailable: 1 },
       is: 'progressing',
       counts: [1, 2],
     },
     {
       what: 'a node that has the old one',
-      status: { ...everywhere, updatedNumberScheduled: 1 },
+      status: { ...rolledOut, updatedNumberScheduled: 1 },
       is: 'progressing',
       counts: [1, 2],
     },
     {
       what: 'a change that is not seen yet',
-      status: { ...everywhere, observedGeneration: 1 },
+      status: { ...rolledOut, observedGeneration: 1 },
       is: 'progressing',
       counts: [],
     },
@@ -290,9 +405,11 @@ describe('a DaemonSet', () => {
       counts: [],
       data: ['openstack.k8s.io/network=ns.a'],
     },
-  ])('with $what is $is', ({ status, is, counts, data = [] }) => {
-    const found = daemons.look(scope({ objects: [stored(daemons, {}, status)] }));
-    expect(found).toMatchObject({ is, message: mentioning('DaemonSet/a-api', ...data) });
-    expect(numbersIn(found.message)).toEqual(counts);
+  ])('with $what is $health', ({ status, is, counts, data = [] }) => {
+    const observation = daemonSetUnderTest.observe(
+      workloadRenderContext({ objects: [buildLiveWorkload(daemonSetUnderTest, {}, status)] }),
+    );
+    expect(observation).toMatchObject({ health: is, message: mentioning('DaemonSet/a-api', ...data) });
+    expect(numbersIn(observation.message)).toEqual(counts);
   });
 });

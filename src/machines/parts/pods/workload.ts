@@ -2,55 +2,72 @@ import type { V1PodSpec } from '@kubernetes/client-node';
 import { isSameImage } from '../../../kube/difference.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import { Annotation, Label, MANAGED_BY } from '../../engine/annotations.ts';
-import type { Child, Finding } from '../../engine/child.ts';
-import { isSameTerm } from '../../engine/ledger.ts';
-import { objectFor, selectorFor } from '../../engine/ownership.ts';
-import type { Scope } from '../../engine/scope.ts';
-import { applied, isLastApplied, type Judgement, type Unknown } from '../applied.ts';
-import { certificateAnnotation } from '../tls/pod-certificates.ts';
-import { drained } from './drained.ts';
-import { apart } from './pod-spec.ts';
-import { askedAgain, missingPods, notLetIn } from './missing-pods.ts';
-import { isAnyLost, lasting, lingering, notReady, podsOf, settlingIn, timesOf, troubleIn } from './pods.ts';
-import { type Counts, deploymentState, imageOf, patienceMs, type Rollout, wantedReplicas } from './rollout.ts';
+import type { ManagedResource, Observation } from '../../engine/child.ts';
+import { isSameInputValue } from '../../engine/ledger.ts';
+import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import { serverSideAppliedResource, isLastApplied, type HealthResult, type UndeterminedState } from '../applied.ts';
+import { mountedCertificatesAnnotation } from '../tls/pod-certificates.ts';
+import { withConnectionDraining } from './drained.ts';
+import { podAntiAffinityFor } from './pod-spec.ts';
+import { retryPodCreation, diagnoseMissingPods, podAdmissionDenied } from './missing-pods.ts';
+import {
+  isDegradedByPodDeletion,
+  escalatePodFailure,
+  findStuckTerminatingPod,
+  findUnreadyPod,
+  listComponentPods,
+  findRecentlyCrashedPod,
+  podReadinessTimes,
+  findPodFailure,
+} from './pods.ts';
+import {
+  type WorkloadStatus,
+  deploymentRolloutStatus,
+  workloadImage,
+  admissionDenialGraceMs,
+  type RolloutStatus,
+  specReplicas,
+} from './rollout.ts';
 
-export interface WorkloadPart<Spec> {
+export interface WorkloadOptions<Spec> {
   readonly id: string;
   readonly suffix?: string;
   /** Why its Pods cannot be described now. */
-  readonly unless?: (scope: Scope<Spec>) => Unknown | undefined;
-  readonly image: (scope: Scope<Spec>) => string;
-  readonly pod: (scope: Scope<Spec>) => V1PodSpec;
+  readonly blockedBy?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+  readonly image: (scope: RenderContext<Spec>) => string;
+  readonly pod: (scope: RenderContext<Spec>) => V1PodSpec;
   /** The digest of the configuration that the Pods read at startup. A new digest restarts them. */
-  readonly config?: (scope: Scope<Spec>) => string | undefined;
+  readonly config?: (scope: RenderContext<Spec>) => string | undefined;
   /** What the resource is there for goes on without it. */
-  readonly isAside?: true;
+  readonly isAuxiliary?: true;
 }
 
-export interface Replicated<Spec> extends WorkloadPart<Spec> {
+export interface ReplicatedWorkloadOptions<Spec> extends WorkloadOptions<Spec> {
   readonly replicas: (spec: Spec) => number;
 }
 
 /** A Deployment. It is settled for an image once it was complete with it; a Pod restart does not take that away. */
-export function deployment<Spec>(
-  part: Replicated<Spec> & {
+export function deploymentResource<Spec>(
+  options: ReplicatedWorkloadOptions<Spec> & {
     readonly strategy?: 'Recreate';
     /** Whether a terminating Pod waits for its open connections. Do not set it for servers with pooled connections. */
     readonly drainsConnections?: true;
   },
-): Child<Spec> {
-  const spread = (scope: Scope<Spec>): V1PodSpec => ({
+): ManagedResource<Spec> {
+  const podWithAntiAffinity = (scope: RenderContext<Spec>): V1PodSpec => ({
     // Two on one node would be lost with it.
-    ...apart(scope, part.id, 'Preferred'),
-    ...part.pod(scope),
+    ...podAntiAffinityFor(scope, options.id, 'Preferred'),
+    ...options.pod(scope),
   });
   const pod =
-    part.strategy === 'Recreate'
-      ? spread
-      : (scope: Scope<Spec>) => drained(spread(scope), part.drainsConnections ?? false);
-  return workload({ ...part, pod }, Builtin.Deployment, deploymentState, (scope) => ({
-    replicas: part.replicas(scope.cr.spec),
-    ...strategyOf(part.strategy, part.replicas(scope.cr.spec)),
+    options.strategy === 'Recreate'
+      ? podWithAntiAffinity
+      : (scope: RenderContext<Spec>) =>
+          withConnectionDraining(podWithAntiAffinity(scope), options.drainsConnections ?? false);
+  return workloadResource({ ...options, pod }, Builtin.Deployment, deploymentRolloutStatus, (scope) => ({
+    replicas: options.replicas(scope.cr.spec),
+    ...strategyOf(options.strategy, options.replicas(scope.cr.spec)),
   }));
 }
 
@@ -63,31 +80,41 @@ function strategyOf(type: 'Recreate' | undefined, replicas: number): object {
   return replicas < 4 ? {} : { strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0 } } };
 }
 
-type RolloutOf<Spec> = (live: KubeObject, pods: readonly KubeObject[], scope: Scope<Spec>) => Rollout;
+type RolloutStatusReader<Spec> = (
+  live: KubeObject,
+  pods: readonly KubeObject[],
+  scope: RenderContext<Spec>,
+) => RolloutStatus;
 
 /** A workload of this type; `spec`: what is its own in it, beside selector and template. */
-export function workload<Spec>(
-  part: WorkloadPart<Spec>,
+export function workloadResource<Spec>(
+  options: WorkloadOptions<Spec>,
   type: ResourceType,
-  rolloutOf: RolloutOf<Spec>,
-  spec: (scope: Scope<Spec>) => object,
-): Child<Spec> {
-  const child = applied<Spec>({
-    id: part.id,
-    ...(part.suffix === undefined ? {} : { suffix: part.suffix }),
+  getRolloutStatus: RolloutStatusReader<Spec>,
+  spec: (scope: RenderContext<Spec>) => object,
+): ManagedResource<Spec> {
+  const resource = serverSideAppliedResource<Spec>({
+    id: options.id,
+    ...(options.suffix === undefined ? {} : { suffix: options.suffix }),
     type,
-    want: (scope, self) => part.unless?.(scope) ?? { object: wanted(scope, self, part, spec(scope)) },
-    judge: (scope, live, want) => judge(scope, part, type, live, rolloutOf, isLastApplied(live, want)),
+    desired: (scope, self) =>
+      options.blockedBy?.(scope) ?? { object: buildWorkloadManifest(scope, self, options, spec(scope)) },
+    assessHealth: (scope, live, desired) =>
+      assessWorkloadHealth(scope, options, type, live, getRolloutStatus, isLastApplied(live, desired)),
   });
-  if (part.isAside === true || type === Builtin.DaemonSet) return child;
+  if (options.isAuxiliary === true || type === Builtin.DaemonSet) return resource;
   return {
-    ...child,
-    look: (scope) => {
-      const live = scope.lookup.get(type, { namespace: scope.namespace, name: child.nameIn(scope) });
-      const found = child.look(scope);
-      const { until = Infinity, ...serving } = servingOf(live, podsOf(scope, part.id), scope.now);
-      const wakeAt = Math.min(found.wakeAt ?? Infinity, until);
-      return { ...found, ...serving, ...(wakeAt === Infinity ? {} : { wakeAt }) };
+    ...resource,
+    observe: (scope) => {
+      const live = scope.lookup.get(type, { namespace: scope.namespace, name: resource.name(scope) });
+      const observation = resource.observe(scope);
+      const { until = Infinity, ...availability } = assessAvailability(
+        live,
+        listComponentPods(scope, options.id),
+        scope.now,
+      );
+      const requeueAt = Math.min(observation.requeueAt ?? Infinity, until);
+      return { ...observation, ...availability, ...(requeueAt === Infinity ? {} : { requeueAt }) };
     },
   };
 }
@@ -96,180 +123,199 @@ export function workload<Spec>(
  * Whether any Pod answers, of whatever revision. Since when can be said where there is to be one alone; `until`: when to ask
  * again, though nothing changes.
  */
-function servingOf(
+function assessAvailability(
   live: KubeObject | undefined,
   pods: readonly KubeObject[],
   now: number,
-): Pick<Finding, 'serves' | 'since' | 'brokeOffAt'> & { readonly until?: number } {
-  if (live === undefined) return { serves: false };
-  const { readyReplicas = 0, conditions } = (live['status'] ?? {}) as Counts;
-  const settling = readyReplicas === 1 ? settlingIn(pods, now) : undefined;
-  const serves = readyReplicas > 0 && settling === undefined;
-  const until = settling?.until === undefined ? {} : { until: settling.until };
+): Pick<Observation, 'available' | 'since' | 'interruptedAt'> & { readonly until?: number } {
+  if (live === undefined) return { available: false };
+  const { readyReplicas = 0, conditions } = (live['status'] ?? {}) as WorkloadStatus;
+  const recentCrash = readyReplicas === 1 ? findRecentlyCrashedPod(pods, now) : undefined;
+  const isAvailable = readyReplicas > 0 && recentCrash === undefined;
+  const until = recentCrash?.until === undefined ? {} : { until: recentCrash.until };
   const [pod] = pods;
-  if (wantedReplicas(live) !== 1 || pod === undefined || pods.length > 1) return { serves, ...until };
-  const times = timesOf(pod, serves);
+  if (specReplicas(live) !== 1 || pod === undefined || pods.length > 1) return { available: isAvailable, ...until };
+  const times = podReadinessTimes(pod, isAvailable);
   // Another Pod may have taken its place while it answered.
-  const available = conditions?.find(({ type }) => type === 'Available');
-  const since = (available?.status === 'True') === serves ? Date.parse(available?.lastTransitionTime ?? '') : NaN;
-  return { serves, ...until, ...times, ...(Number.isNaN(since) ? {} : { since }) };
+  const availableCondition = conditions?.find(({ type }) => type === 'Available');
+  const since =
+    (availableCondition?.status === 'True') === isAvailable
+      ? Date.parse(availableCondition?.lastTransitionTime ?? '')
+      : NaN;
+  return { available: isAvailable, ...until, ...times, ...(Number.isNaN(since) ? {} : { since }) };
 }
 
-function wanted<Spec>(scope: Scope<Spec>, self: Child<Spec>, part: WorkloadPart<Spec>, spec: object): KubeObject {
-  const live = scope.lookup.get(self.type, { namespace: scope.namespace, name: self.nameIn(scope) });
-  const labels = { ...selectorFor(scope, part.id), [Label.managedBy]: MANAGED_BY };
-  const { ofPods, standsFor } = configOf(scope, part, live);
-  const pod = part.pod(scope);
-  const annotations = { ...noting(ofPods).annotations, ...certificateAnnotation(scope, pod, live) };
+function buildWorkloadManifest<Spec>(
+  scope: RenderContext<Spec>,
+  self: ManagedResource<Spec>,
+  options: WorkloadOptions<Spec>,
+  spec: object,
+): KubeObject {
+  const live = scope.lookup.get(self.type, { namespace: scope.namespace, name: self.name(scope) });
+  const labels = { ...selectorLabels(scope, options.id), [Label.managedBy]: MANAGED_BY };
+  const { podDigest, equivalentDigest } = getConfigDigests(scope, options, live);
+  const pod = options.pod(scope);
+  const annotations = {
+    ...configDigestMetadata(podDigest).annotations,
+    ...mountedCertificatesAnnotation(scope, pod, live),
+  };
   const template = {
     metadata: { labels, ...(Object.keys(annotations).length === 0 ? {} : { annotations }) },
     spec: pod,
   };
   return {
-    ...objectFor(scope, self, part.id, noting(standsFor).annotations),
-    spec: { ...spec, selector: { matchLabels: selectorFor(scope, part.id) }, template },
+    ...buildManagedObject(scope, self, options.id, configDigestMetadata(equivalentDigest).annotations),
+    spec: { ...spec, selector: { matchLabels: selectorLabels(scope, options.id) }, template },
   };
 }
 
-function noting(config: string | undefined): { readonly annotations?: Readonly<Record<string, string>> } {
+function configDigestMetadata(config: string | undefined): { readonly annotations?: Readonly<Record<string, string>> } {
   return config === undefined ? {} : { annotations: { [Annotation.config]: config } };
 }
 
 /** Digests of a configuration: the one that Pods bear, and, where that says nothing any more, what it is known to stand for. */
-interface Config {
-  readonly ofPods?: string | undefined;
-  readonly standsFor?: string;
+interface ConfigDigests {
+  readonly podDigest?: string | undefined;
+  readonly equivalentDigest?: string;
 }
 
 /**
  * Digests made with different digest keys cannot be compared. After a key change the Pods keep their digest, so they do not
  * restart. The workload records the equivalent new digest, so that the next configuration change is detected.
  */
-function configOf<Spec>(scope: Scope<Spec>, part: WorkloadPart<Spec>, live: KubeObject | undefined): Config {
-  const now = part.config?.(scope);
+function getConfigDigests<Spec>(
+  scope: RenderContext<Spec>,
+  options: WorkloadOptions<Spec>,
+  live: KubeObject | undefined,
+): ConfigDigests {
+  const desired = options.config?.(scope);
   const spec = live?.['spec'] as { template?: { metadata?: { annotations?: Record<string, string> } } } | undefined;
-  const found = spec?.template?.metadata?.annotations?.[Annotation.config];
-  if (now === undefined || found === undefined || found === now) return { ofPods: now };
-  if (!isSameTerm(found, now)) return { ofPods: now };
-  const noted = live?.metadata.annotations?.[Annotation.config] ?? now;
-  return isSameTerm(noted, now) ? { ofPods: found, standsFor: now } : { ofPods: now };
+  const templateDigest = spec?.template?.metadata?.annotations?.[Annotation.config];
+  if (desired === undefined || templateDigest === undefined || templateDigest === desired)
+    return { podDigest: desired };
+  if (!isSameInputValue(templateDigest, desired)) return { podDigest: desired };
+  const recorded = live?.metadata.annotations?.[Annotation.config] ?? desired;
+  return isSameInputValue(recorded, desired)
+    ? { podDigest: templateDigest, equivalentDigest: desired }
+    : { podDigest: desired };
 }
 
-function judge<Spec>(
-  scope: Scope<Spec>,
-  part: WorkloadPart<Spec>,
+function assessWorkloadHealth<Spec>(
+  scope: RenderContext<Spec>,
+  options: WorkloadOptions<Spec>,
   type: ResourceType,
   live: KubeObject,
-  rolloutOf: RolloutOf<Spec>,
-  isAsWanted: boolean,
-): Judgement {
-  const image = part.image(scope);
-  const at = `${live.kind}/${live.metadata.name}`;
-  const runs = isSameImage(image, imageOf(live));
-  const known = scope.record.completed[part.id];
-  const allPods = podsOf(scope, part.id);
-  const rollout = rolloutOf(live, allPods, scope);
+  getRolloutStatus: RolloutStatusReader<Spec>,
+  isDesiredUnchanged: boolean,
+): HealthResult {
+  const image = options.image(scope);
+  const workloadRef = `${live.kind}/${live.metadata.name}`;
+  const hasDesiredImage = isSameImage(image, workloadImage(live));
+  const completedImage = scope.checkpoint.completed[options.id];
+  const allPods = listComponentPods(scope, options.id);
+  const rollout = getRolloutStatus(live, allPods, scope);
   const pods = rollout.pods ?? allPods;
-  const wasReady = known === image && runs && !rollout.rolling;
-  const settling = wasReady ? settlingIn(pods, scope.now) : undefined;
-  if (settling !== undefined) {
-    const { reason, message, by, until } = settling;
+  const wasReady = completedImage === image && hasDesiredImage && !rollout.rolling;
+  const recentCrash = wasReady ? findRecentlyCrashedPod(pods, scope.now) : undefined;
+  if (recentCrash !== undefined) {
+    const { reason, message, involvedObject, until } = recentCrash;
     return {
-      is: 'progressing',
-      settled: true,
+      health: 'progressing',
+      completed: true,
       reason,
-      message: `${at}: ${message}`,
-      by,
-      ...lasting(settling, scope.now),
-      ...(until === undefined ? {} : { wakeAt: until }),
+      message: `${workloadRef}: ${message}`,
+      involvedObject,
+      ...escalatePodFailure(recentCrash, scope.now),
+      ...(until === undefined ? {} : { requeueAt: until }),
     };
   }
-  if (rollout.complete && runs) {
+  if (rollout.complete && hasDesiredImage) {
     return {
-      is: 'ready',
-      settled: true,
+      health: 'ready',
+      completed: true,
       reason: 'Available',
-      message: `${at}: ${rollout.message}`,
-      learned: { completed: { [part.id]: image } },
+      message: `${workloadRef}: ${rollout.message}`,
+      checkpointPatch: { completed: { [options.id]: image } },
     };
   }
   // What was given another image since is complete with that one no more, also when it is changed back.
-  const isOther = known !== undefined && !isSameImage(known, imageOf(live)) && !isAsWanted;
-  const settled = known === image && !isOther;
-  const isLost = settled && !rollout.rolling && isAnyLost(pods, wantedReplicas(live));
-  const more = {
-    ...(isOther ? { learned: { completed: { [part.id]: undefined } } } : {}),
-    ...(rollout.rolling ? { rolling: true } : {}),
-    ...(isLost ? { lost: true } : {}),
+  const isCompletionStale =
+    completedImage !== undefined && !isSameImage(completedImage, workloadImage(live)) && !isDesiredUnchanged;
+  const isCompleted = completedImage === image && !isCompletionStale;
+  const isLost = isCompleted && !rollout.rolling && isDegradedByPodDeletion(pods, specReplicas(live));
+  const rolloutFields = {
+    ...(isCompletionStale ? { checkpointPatch: { completed: { [options.id]: undefined } } } : {}),
+    ...(rollout.rolling ? { rollingOut: true } : {}),
+    ...(isLost ? { podsLost: true } : {}),
   };
-  const late = lingering(pods, scope.now);
-  if (typeof late === 'object') {
-    const { reason, message, by } = late;
+  const stuck = findStuckTerminatingPod(pods, scope.now);
+  if (typeof stuck === 'object') {
+    const { reason, message, involvedObject } = stuck;
     return {
-      is: 'progressing',
-      settled,
+      health: 'progressing',
+      completed: isCompleted,
       stalled: true,
       reason,
-      message: `${at}: ${rollout.message}; ${message}`,
-      by,
-      ...more,
+      message: `${workloadRef}: ${rollout.message}; ${message}`,
+      involvedObject,
+      ...rolloutFields,
     };
   }
-  const later = late === undefined ? {} : { wakeAt: late };
-  const trouble = troubleIn(pods);
-  if (trouble !== undefined) {
-    const { reason, message, by } = trouble;
+  const stuckRequeue = stuck === undefined ? {} : { requeueAt: stuck };
+  const podFailure = findPodFailure(pods);
+  if (podFailure !== undefined) {
+    const { reason, message, involvedObject } = podFailure;
     return {
-      is: 'progressing',
-      settled,
+      health: 'progressing',
+      completed: isCompleted,
       reason,
-      message: `${at}: ${rollout.message}; ${message}`,
-      by,
-      ...more,
-      ...later,
-      ...lasting(trouble, scope.now, late),
+      message: `${workloadRef}: ${rollout.message}; ${message}`,
+      involvedObject,
+      ...rolloutFields,
+      ...stuckRequeue,
+      ...escalatePodFailure(podFailure, scope.now, stuck),
     };
   }
   if (rollout.failed !== undefined) {
-    const { reason, message, refusedAt = Infinity } = rollout.failed;
-    const isRefused = refusedAt + patienceMs <= scope.now;
-    const wakeAt = isRefused || refusedAt === Infinity ? {} : { wakeAt: refusedAt + patienceMs };
+    const { reason, message, deniedAt = Infinity } = rollout.failed;
+    const isDenied = deniedAt + admissionDenialGraceMs <= scope.now;
+    const denialRequeue = isDenied || deniedAt === Infinity ? {} : { requeueAt: deniedAt + admissionDenialGraceMs };
     return {
-      is: 'progressing',
-      settled,
+      health: 'progressing',
+      completed: isCompleted,
       reason,
-      message: `${at}: ${rollout.message}; ${message}`,
-      ...(isRefused ? { stalled: true, ...askedAgain(type, live, scope.now) } : {}),
-      ...more,
-      ...later,
-      ...wakeAt,
+      message: `${workloadRef}: ${rollout.message}; ${message}`,
+      ...(isDenied ? { stalled: true, ...retryPodCreation(type, live, scope.now) } : {}),
+      ...rolloutFields,
+      ...stuckRequeue,
+      ...denialRequeue,
     };
   }
-  const reason = settled && !rollout.rolling ? 'Degraded' : 'RollingOut';
-  const missing = missingPods(scope, type, live, pods);
+  const reason = isCompleted && !rollout.rolling ? 'Degraded' : 'RollingOut';
+  const missing = diagnoseMissingPods(scope, type, live, pods);
   if (missing !== undefined) {
-    const { refusal, ...unexplained } = missing;
+    const { denialMessage, ...diagnosis } = missing;
     return {
-      is: 'progressing',
-      settled,
-      message: `${at}: ${rollout.message}${refusal === undefined ? '' : `; cannot create a Pod: ${refusal}`}`,
-      ...(refusal === undefined ? { reason } : notLetIn),
-      ...unexplained,
-      ...more,
-      ...later,
+      health: 'progressing',
+      completed: isCompleted,
+      message: `${workloadRef}: ${rollout.message}${denialMessage === undefined ? '' : `; cannot create a Pod: ${denialMessage}`}`,
+      ...(denialMessage === undefined ? { reason } : podAdmissionDenied),
+      ...diagnosis,
+      ...rolloutFields,
+      ...stuckRequeue,
     };
   }
   // As it comes up that is no news; afterwards it is what somebody looks for.
-  const silent = settled ? notReady(pods) : undefined;
-  const cause = silent?.uid === undefined ? undefined : scope.lookup.refusal(silent.uid);
+  const unreadyPod = isCompleted ? findUnreadyPod(pods) : undefined;
+  const cause = unreadyPod?.uid === undefined ? undefined : scope.lookup.diagnosis(unreadyPod.uid);
   return {
-    is: 'progressing',
-    settled,
+    health: 'progressing',
+    completed: isCompleted,
     reason,
-    message: `${at}: ${rollout.message}${silent === undefined ? '' : `; ${silent.message}`}${cause === undefined ? '' : `: ${cause}`}`,
-    ...(silent === undefined ? {} : { by: silent.by }),
-    ...(silent?.uid === undefined ? {} : { unexplained: { uid: silent.uid, namespace: scope.namespace } }),
-    ...more,
-    ...later,
+    message: `${workloadRef}: ${rollout.message}${unreadyPod === undefined ? '' : `; ${unreadyPod.message}`}${cause === undefined ? '' : `: ${cause}`}`,
+    ...(unreadyPod === undefined ? {} : { involvedObject: unreadyPod.involvedObject }),
+    ...(unreadyPod?.uid === undefined ? {} : { pendingDiagnosis: { uid: unreadyPod.uid, namespace: scope.namespace } }),
+    ...rolloutFields,
+    ...stuckRequeue,
   };
 }

@@ -1,16 +1,22 @@
 import { z } from 'zod';
 import { Builtin } from '../../../kube/object.ts';
-import { Certified } from '../../engine/certificates.ts';
-import type { Child, Finding } from '../../engine/child.ts';
-import type { Told } from '../../engine/kind.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { generated, withoutRotationRequest, type Renewal } from '../data/secret.ts';
-import { without } from './bundle.ts';
-import { issued } from './issuer.ts';
-import { day } from './lifetime.ts';
-import { apiCertificateOf, servedBy } from './served.ts';
-import { issuedId, offerFor, secretOf, type End, type Offer } from './signer.ts';
-import type { Secured } from '../spec.ts';
+import { CertificateSecretID } from '../../engine/certificates.ts';
+import type { ManagedResource, Observation } from '../../engine/child.ts';
+import type { ConditionInput } from '../../engine/kind.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../data/secret.ts';
+import { subtractPemBundle } from './bundle.ts';
+import { certManagerCertificate } from './issuer.ts';
+import { dayMs } from './lifetime.ts';
+import { apiCertificateSecretName, getServedCertificate } from './served.ts';
+import {
+  certManagerCertificateId,
+  buildCandidateCertificate,
+  getCachedSecret,
+  type CertificateExpiry,
+  type CandidateCertificate,
+} from './signer.ts';
+import type { TlsSpec } from '../spec.ts';
 
 /**
  * The certificate of an API. Pods read a Secret of ours, never that of whoever signs: what he offers is taken once it is
@@ -22,129 +28,147 @@ import type { Secured } from '../spec.ts';
  *
  * `suffixes`: of the Services that lead to the API.
  */
-export function apiCertificate(...suffixes: readonly string[]): readonly Child<Secured>[] {
-  const names = (scope: Scope<Secured>): string[] =>
-    suffixes.map((suffix) => `${childName(scope, suffix)}.${scope.namespace}.svc`);
-  const request = issued(names);
-  const secret = generated<Secured>({
-    id: Certified.api,
-    unless: ({ tls }) => tls === undefined,
-    keys: (_, scope) => offerFor(scope, names(scope)).keys,
-    renewal: (scope) => renewalOf(scope, offerFor(scope, names(scope))),
+export function apiCertificateResources(...serviceSuffixes: readonly string[]): readonly ManagedResource<TlsSpec>[] {
+  const dnsNames = (scope: RenderContext<TlsSpec>): string[] =>
+    serviceSuffixes.map((suffix) => `${managedResourceName(scope, suffix)}.${scope.namespace}.svc`);
+  const certManagerRequest = certManagerCertificate(dnsNames);
+  const secret = generatedSecret<TlsSpec>({
+    id: CertificateSecretID.api,
+    isUnused: ({ tls }) => tls === undefined,
+    keys: (_, scope) => buildCandidateCertificate(scope, dnsNames(scope)).keys,
+    renewal: (scope) => planRenewal(scope, buildCandidateCertificate(scope, dnsNames(scope))),
     rotate: {
-      as: Certified.api,
-      unless: ({ tls }) => tls?.issuerRef && 'cert-manager issues this certificate. Renew it with `cmctl renew`',
+      target: CertificateSecretID.api,
+      noEffectReason: ({ tls }) =>
+        tls?.issuerRef && 'cert-manager issues this certificate. Renew it with `cmctl renew`',
     },
   });
-  const look = (scope: Scope<Secured>): Finding => {
-    if (scope.cr.spec.tls === undefined) return secret.look(scope);
-    const offer = offerFor(scope, names(scope));
-    const { fault } = offer;
-    const isThere = scope.lookup.get(secret.type, { namespace: scope.namespace, name: secret.nameIn(scope) });
-    if (fault !== undefined && isThere === undefined) return { ...fault, is: 'blocked', settled: false };
-    const found = secret.look(isUsable(scope, offer) ? scope : withoutRotationRequest(scope));
+  const observe = (scope: RenderContext<TlsSpec>): Observation => {
+    if (scope.cr.spec.tls === undefined) return secret.observe(scope);
+    const candidate = buildCandidateCertificate(scope, dnsNames(scope));
+    const { problem } = candidate;
+    const liveSecret = scope.lookup.get(secret.type, { namespace: scope.namespace, name: secret.name(scope) });
+    if (problem !== undefined && liveSecret === undefined) return { ...problem, health: 'blocked', completed: false };
+    const observation = secret.observe(isUsable(scope, candidate) ? scope : withoutRotationRequest(scope));
     // The damaged Secret is reissued as soon as the fault of its source is resolved, so report that fault.
-    if (fault !== undefined && ['SecretInvalid', 'KeyMissing'].includes(found.reason)) {
-      const message = `Secret/${found.by.name} is damaged and cannot be reissued: ${fault.message}`;
-      return { ...found, message, by: fault.by };
+    if (problem !== undefined && ['SecretInvalid', 'KeyMissing'].includes(observation.reason)) {
+      const message = `Secret/${observation.involvedObject.name} is damaged and cannot be reissued: ${problem.message}`;
+      return { ...observation, message, involvedObject: problem.involvedObject };
     }
-    if (found.is !== 'ready') return found;
-    const expiring = ending(scope);
-    const wakeAt = Math.min(found.wakeAt ?? Infinity, expiring.wakeAt ?? Infinity);
+    if (observation.health !== 'ready') return observation;
+    const expiring = observeExpiry(scope);
+    const requeueAt = Math.min(observation.requeueAt ?? Infinity, expiring.requeueAt ?? Infinity);
     return {
-      ...found,
+      ...observation,
       ...expiring,
-      ...(wakeAt === Infinity ? {} : { wakeAt }),
-      ...(fault === undefined ? {} : { ...fault, is: 'blocked' }),
+      ...(requeueAt === Infinity ? {} : { requeueAt }),
+      ...(problem === undefined ? {} : { ...problem, health: 'blocked' }),
     };
   };
   return [
-    { ...request, look: (scope) => goesOn(scope, request.look(scope)) },
-    read('authority', ({ cr }) => cr.spec.tls?.caSecretName),
-    read('issued-secret', (scope) => scope.cr.spec.tls?.issuerRef && childName(scope, issuedId)),
-    { ...secret, look },
+    { ...certManagerRequest, observe: (scope) => withoutBlockingIfServing(scope, certManagerRequest.observe(scope)) },
+    watchedSecret('authority', ({ cr }) => cr.spec.tls?.caSecretName),
+    watchedSecret(
+      'issued-secret',
+      (scope) => scope.cr.spec.tls?.issuerRef && managedResourceName(scope, certManagerCertificateId),
+    ),
+    { ...secret, observe },
   ];
 }
 
 /** Whether the offered certificate is valid and the clients of the API trust its CA. */
-function isUsable(scope: Scope<Secured>, offer: Offer): boolean {
-  if (offer.fault !== undefined) return false;
-  const served = servedBy(scope);
+function isUsable(scope: RenderContext<TlsSpec>, candidate: CandidateCertificate): boolean {
+  if (candidate.problem !== undefined) return false;
+  const served = getServedCertificate(scope);
   // Without a valid certificate there is no working state to preserve.
-  if (served === undefined || (served.end?.at ?? Infinity) <= scope.now) return true;
+  if (served === undefined || (served.expiry?.expiresAt ?? Infinity) <= scope.now) return true;
   const { caBundle } = scope.cr.spec.tls ?? {};
-  return offer.authority === served.authority || caBundle === undefined || without(offer.authority, caBundle) === '';
+  return (
+    candidate.caBundle === served.caBundle ||
+    caBundle === undefined ||
+    subtractPemBundle(candidate.caBundle, caBundle) === ''
+  );
 }
 
-function renewalOf(scope: Scope<Secured>, offer: Offer): Renewal {
-  if (!isUsable(scope, offer)) return {};
-  const served = servedBy(scope);
-  const { digests = {} } = secretOf(scope, apiCertificateOf(scope)) ?? {};
-  if (served === undefined || Object.keys(offer.keys).some((key) => digests[key] === undefined))
-    return { why: 'reissuing the certificate because the certificate or its private key is missing or invalid' };
-  if (offer.authority !== served.authority) return { why: 'reissuing the certificate because the CA has changed' };
-  const wakeAt = offer.replaceAt(served.certificate);
-  return scope.now < wakeAt
-    ? { wakeAt }
-    : { why: 'reissuing the certificate because it is outdated or due for renewal' };
+function planRenewal(scope: RenderContext<TlsSpec>, candidate: CandidateCertificate): SecretRenewal {
+  if (!isUsable(scope, candidate)) return {};
+  const served = getServedCertificate(scope);
+  const { digests = {} } = getCachedSecret(scope, apiCertificateSecretName(scope)) ?? {};
+  if (served === undefined || Object.keys(candidate.keys).some((key) => digests[key] === undefined))
+    return { reason: 'reissuing the certificate because the certificate or its private key is missing or invalid' };
+  if (candidate.caBundle !== served.caBundle) return { reason: 'reissuing the certificate because the CA has changed' };
+  const requeueAt = candidate.replaceAt(served.certificate);
+  return scope.now < requeueAt
+    ? { requeueAt }
+    : { reason: 'reissuing the certificate because it is outdated or due for renewal' };
 }
 
 /** An API that has a certificate loses no step for what is wrong with its next one. */
-function goesOn(scope: Scope<Secured>, found: Finding): Finding {
-  return found.settled || servedBy(scope) === undefined ? found : { ...found, settled: true };
+function withoutBlockingIfServing(scope: RenderContext<TlsSpec>, observation: Observation): Observation {
+  return observation.completed || getServedCertificate(scope) === undefined
+    ? observation
+    : { ...observation, completed: true };
 }
 
 /** A Secret of somebody else, which is watched by name; what is wrong with it is said of the offer. */
-function read(id: string, nameOf: (scope: Scope<Secured>) => string | undefined): Child<Secured> {
+function watchedSecret(
+  id: string,
+  getName: (scope: RenderContext<TlsSpec>) => string | undefined,
+): ManagedResource<TlsSpec> {
   return {
     id,
     type: Builtin.Secret,
     verb: 'require',
     holds: 'data',
-    nameIn: (scope) => nameOf(scope) ?? '',
-    foreign: (scope) => {
-      const name = nameOf(scope);
+    name: (scope) => getName(scope) ?? '',
+    watches: (scope) => {
+      const name = getName(scope);
       return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];
     },
-    look: ({ kind, name }) => ({
-      is: 'ready',
-      settled: true,
+    observe: ({ kind, name }) => ({
+      health: 'ready',
+      completed: true,
       reason: 'NotNeeded',
       message: 'The operator reads this Secret but does not manage it',
-      by: { kind, name },
+      involvedObject: { kind, name },
     }),
   };
 }
 
 /** What its end adds to the finding of the Secret. */
-function ending(scope: Scope<Secured>): Partial<Finding> {
-  const end = servedBy(scope)?.end;
-  if (end === undefined) return {};
-  const { status, reason, message } = expiry(end, scope.now);
-  if (end.at <= scope.now) return { serves: false };
-  const wakeAt = Math.min(status === 'True' ? end.at : end.nearFrom, scope.now + day);
-  return { message, wakeAt, ...(status === 'True' ? { notes: [{ type: 'Warning', reason, message }] } : {}) };
+function observeExpiry(scope: RenderContext<TlsSpec>): Partial<Observation> {
+  const expiry = getServedCertificate(scope)?.expiry;
+  if (expiry === undefined) return {};
+  const { status, reason, message } = expiringCondition(expiry, scope.now);
+  if (expiry.expiresAt <= scope.now) return { available: false };
+  const requeueAt = Math.min(status === 'True' ? expiry.expiresAt : expiry.overdueAt, scope.now + dayMs);
+  return { message, requeueAt, ...(status === 'True' ? { events: [{ type: 'Warning', reason, message }] } : {}) };
 }
 
 /** `CertificateExpiring`, of an API whose certificate has an end. */
-export function certificateConditions(scope: Scope<Secured>): readonly Told[] {
-  const end = servedBy(scope)?.end;
-  return end === undefined ? [] : [expiry(end, scope.now)];
+export function certificateExpiryConditions(scope: RenderContext<TlsSpec>): readonly ConditionInput[] {
+  const expiry = getServedCertificate(scope)?.expiry;
+  return expiry === undefined ? [] : [expiringCondition(expiry, scope.now)];
 }
 
-function expiry({ of, at, time, nearFrom }: End, now: number): Told {
+function expiringCondition(
+  { description, expiresAt, timestamp, overdueAt }: CertificateExpiry,
+  now: number,
+): ConditionInput {
   const type = 'CertificateExpiring';
-  if (now < nearFrom) return { type, status: 'False', reason: 'Valid', message: `${of} is valid until ${time}` };
-  if (now >= at) return { type, status: 'True', reason: 'CertificateExpired', message: `${of} expired at ${time}` };
+  if (now < overdueAt)
+    return { type, status: 'False', reason: 'Valid', message: `${description} is valid until ${timestamp}` };
+  if (now >= expiresAt)
+    return { type, status: 'True', reason: 'CertificateExpired', message: `${description} expired at ${timestamp}` };
   return {
     type,
     status: 'True',
     reason: 'RenewalOverdue',
-    message: `${of} expires at ${time} and has not been renewed`,
+    message: `${description} expires at ${timestamp} and has not been renewed`,
   };
 }
 
-export const certificateField = z
+export const certificateStatusField = z
   .object({
     caBundle: z
       .string()
@@ -167,17 +191,18 @@ export const certificateField = z
   .describe('TLS certificate that the API currently serves.');
 
 export interface CertificateStatus {
-  readonly certificate?: z.output<typeof certificateField>;
+  readonly certificate?: z.output<typeof certificateStatusField>;
 }
 
-export function certificateStatus(scope: Scope<Secured>): CertificateStatus {
-  const served = servedBy(scope);
+export function certificateStatus(scope: RenderContext<TlsSpec>): CertificateStatus {
+  const served = getServedCertificate(scope);
   if (served === undefined) return {};
-  const { certificate, authority, end } = served;
-  const offer = offerFor(
+  const { certificate, caBundle, expiry } = served;
+  const candidate = buildCandidateCertificate(
     scope,
-    certificate.names.filter((name) => name.endsWith(`.${scope.namespace}.svc`)),
+    certificate.dnsNames.filter((name) => name.endsWith(`.${scope.namespace}.svc`)),
   );
-  const next = offer.fault === undefined && offer.authority !== authority ? { nextCABundle: offer.authority } : {};
-  return { certificate: { caBundle: authority, ...next, ...(end === undefined ? {} : { notAfter: end.time }) } };
+  const next =
+    candidate.problem === undefined && candidate.caBundle !== caBundle ? { nextCABundle: candidate.caBundle } : {};
+  return { certificate: { caBundle, ...next, ...(expiry === undefined ? {} : { notAfter: expiry.timestamp }) } };
 }

@@ -1,14 +1,14 @@
 import { z } from 'zod';
-import { apiKeyTypes } from '../../engine/certificates.ts';
-import { refusedUnless, text } from '../validation.ts';
+import { apiCertificateKeyTypes } from '../../engine/certificates.ts';
+import { celValidations, patternStringField } from '../validation.ts';
 
 /** Ten years. */
 const maxCertificateHours = 87_600;
 
-const subjectValues = (what: string, value: z.ZodString = z.string().min(1).max(64)) =>
-  z.array(value).min(1).max(4).optional().describe(`${what} in the certificate subject.`);
+const subjectValues = (label: string, value: z.ZodString = z.string().min(1).max(64)) =>
+  z.array(value).min(1).max(4).optional().describe(`${label} in the certificate subject.`);
 
-export const certificateOptions = z
+export const certificateOptionsField = z
   .strictObject({
     commonName: z
       .string()
@@ -24,7 +24,11 @@ export const certificateOptions = z
         organizationalUnits: subjectValues('Organizational units (OU)'),
         countries: subjectValues(
           'Countries (C)',
-          text(2, /^[A-Z]{2}$/, 'each entry of countries must be a two-letter uppercase country code, such as DE'),
+          patternStringField(
+            2,
+            /^[A-Z]{2}$/,
+            'each entry of countries must be a two-letter uppercase country code, such as DE',
+          ),
         ),
         provinces: subjectValues('States or provinces (ST)'),
         localities: subjectValues('Localities (L)'),
@@ -48,14 +52,14 @@ export const certificateOptions = z
         'Number of hours before expiry at which the certificate is renewed. Must be less than durationHours. Defaults to one third of the lifetime.',
       ),
     keyType: z
-      .enum(apiKeyTypes)
+      .enum(apiCertificateKeyTypes)
       .optional()
       .describe(
         "Algorithm and size of the certificate's private key. Defaults to ECDSA-P256. If issuerRef is set, the cert-manager default is used instead.",
       ),
   })
   .meta(
-    refusedUnless({
+    celValidations({
       rule: '!has(self.renewBeforeHours) || (has(self.durationHours) && self.renewBeforeHours < self.durationHours) || (!has(self.durationHours) && self.renewBeforeHours < 2160)',
       message: 'renewBeforeHours must be less than durationHours, which defaults to 2160',
     }),

@@ -3,36 +3,42 @@ import 'node:tls';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { afterEach, describe, expect, it } from 'vitest';
-import { anAuthority } from '../../../../test/support/certificates.ts';
-import { conditionOf, isReady, readyCloud, type Manifest, type TestCloud } from '../../../../test/support/cloud.ts';
-import { install } from '../../../../test/support/install.ts';
+import { createTestCa } from '../../../../test/support/certificates.ts';
+import {
+  conditionOf,
+  isReady,
+  createReadyCluster,
+  type ResourceManifest,
+  type TestCluster,
+} from '../../../../test/support/cloud.ts';
+import { installStubCrd } from '../../../../test/support/install.ts';
 import { mentioning } from '../../../../test/support/messages.ts';
 import { Builtin, Certificate, type KubeObject } from '../../../kube/object.ts';
-import { defaultSettings } from '../../engine/settings.ts';
+import { defaultOperatorConfig } from '../../engine/settings.ts';
 
-const day = 86_400_000;
-const smallCloud = { ovnNetwork: {}, nova: { virtType: 'fake' }, tls: { enabled: true } };
-const wholeCloud = { ...smallCloud, availability: 'HA' };
+const dayMs = 86_400_000;
+const minimalSpec = { ovnNetwork: {}, nova: { virtType: 'fake' }, tls: { enabled: true } };
+const haSpec = { ...minimalSpec, availability: 'HA' };
 const nodes = ['a', 'b', 'c'].map((name) => ({ name }));
 const galera = { galeraEnabled: true, replicas: 3 };
-const keystoneStack = (tls?: object): Manifest[] => [
+const keystoneStack = (tls?: object): ResourceManifest[] => [
   ['MariaDB', 'mariadb', galera],
   ['Memcached', 'memcached'],
   ['Keystone', 'keystone', tls === undefined ? {} : { tls }],
 ];
 
-let cloud: TestCloud;
-let resources: readonly Manifest[];
+let cloud: TestCluster;
+let resources: readonly ResourceManifest[];
 let stopOperator: () => void;
 
-async function start(manifests: readonly Manifest[], downtime = 0): Promise<void> {
+async function start(manifests: readonly ResourceManifest[], downtime = 0): Promise<void> {
   resources = manifests;
-  cloud = await readyCloud(manifests, { nodes });
+  cloud = await createReadyCluster(manifests, { nodes });
   await cloud.clock.advance(downtime);
   await startOperator();
 }
 
-async function startOperator(settings = defaultSettings): Promise<void> {
+async function startOperator(settings = defaultOperatorConfig): Promise<void> {
   const operator = await cloud.start({ settings });
   stopOperator = () => operator.kill();
 }
@@ -64,7 +70,7 @@ function certificatesIn(text: string): X509Certificate[] {
   return blocks.map((block) => parsed.get(block) ?? parsed.set(block, new X509Certificate(block)).get(block)!);
 }
 
-async function write(name: string, texts: Readonly<Record<string, string | null>>): Promise<void> {
+async function writeSecret(name: string, texts: Readonly<Record<string, string | null>>): Promise<void> {
   const metadata = { namespace: 'default', name };
   const data = Object.fromEntries(Object.entries(texts).map(([key, text]) => [key, text === null ? null : btoa(text)]));
   if (cloud.get(Builtin.Secret, name) !== undefined) await cloud.admin.mergePatch(Builtin.Secret, metadata, { data });
@@ -95,14 +101,14 @@ function mountedFiles(pod: KubeObject): string[] {
 function trackPods() {
   const loaded = new Map<string | undefined, { pod: string; certificates: X509Certificate[] }>();
   const failures = new Set<string>();
-  const family = (subject: string): string => subject.replace(/@\d+$/, '');
+  const caName = (subject: string): string => subject.replace(/@\d+$/, '');
   let running: { pod: string; certificates: X509Certificate[] }[] = [];
-  let seen = '';
+  let lastPodUids = '';
   const check = (): void => {
     const pods = serverPods();
     const uids = pods.map(({ metadata }) => metadata.uid).join();
-    if (uids === seen) return;
-    seen = uids;
+    if (uids === lastPodUids) return;
+    lastPodUids = uids;
     running = pods.map((pod) => {
       const { uid, name } = pod.metadata;
       const entry = loaded.get(uid) ?? { pod: name, certificates: mountedFiles(pod).flatMap(certificatesIn) };
@@ -119,7 +125,7 @@ function trackPods() {
     for (const client of running) {
       const trusted = client.certificates.filter(({ ca }) => ca).map(({ subject }) => subject);
       for (const { pod, issuer } of leaves)
-        if (trusted.map(family).includes(family(issuer)) && !trusted.includes(issuer))
+        if (trusted.map(caName).includes(caName(issuer)) && !trusted.includes(issuer))
           failures.add(`${client.pod} → ${pod}`);
     }
   };
@@ -140,7 +146,7 @@ function trackPods() {
 
 /** Runs the cloud for an hour, and expects all resources to be Ready and all Pods to have the current certificates. */
 async function converge(tracker: ReturnType<typeof trackPods>, onStep = () => {}): Promise<void> {
-  await cloud.clock.until(() => {
+  await cloud.clock.advanceUntil(() => {
     tracker.check();
     onStep();
     return false;
@@ -151,7 +157,7 @@ async function converge(tracker: ReturnType<typeof trackPods>, onStep = () => {}
 }
 
 /** Lets time pass while the operator is not running. */
-async function skip(ms: number): Promise<void> {
+async function advanceWithOperatorStopped(ms: number): Promise<void> {
   stopOperator();
   await cloud.clock.advance(ms);
   await startOperator();
@@ -164,12 +170,12 @@ const readyMembers = (set: string) =>
   list().filter((pod) => pod.metadata.ownerReferences?.[0]?.name === set && isPodReady(pod)).length;
 
 describe('a whole cloud', () => {
-  const manifests: Manifest[] = [['OpenStackControlPlane', 'c', wholeCloud]];
+  const manifests: ResourceManifest[] = [['OpenStackControlPlane', 'c', haSpec]];
   const sets = ['c-mariadb', 'c-rabbitmq', 'c-ovn-nb-db', 'c-ovn-sb-db'];
-  const byRole = (isCA: boolean) => secretsWithCertificates().filter((name) => certificateIn(name).ca === isCA);
+  const secretsByRole = (isCA: boolean) => secretsWithCertificates().filter((name) => certificateIn(name).ca === isCA);
 
   it('gives no workload or Job access to a CA key', async () => {
-    const settings = { ...defaultSettings, allowPrivileged: true };
+    const settings = { ...defaultOperatorConfig, allowPrivileged: true };
     await start(manifests);
     stopOperator();
     await startOperator(settings);
@@ -181,7 +187,9 @@ describe('a whole cloud', () => {
       consoleEndpoint: 'https://console.example.org',
     };
     await cloud.apply('Nova', 'd-nova', { ...nova, virtType: 'kvm', computeReplicas: undefined });
-    expect(await cloud.clock.until(() => cloud.get(Builtin.DaemonSet, 'd-nova-compute') !== undefined)).toBe(true);
+    expect(await cloud.clock.advanceUntil(() => cloud.get(Builtin.DaemonSet, 'd-nova-compute') !== undefined)).toBe(
+      true,
+    );
     const secrets = list(Builtin.Secret).map(
       ({ metadata }) => [metadata.name, Object.values(dataOf(metadata.name))] as const,
     );
@@ -202,13 +210,14 @@ describe('a whole cloud', () => {
 
   it('has leaf certificates of 90 days with distinct names and an extended key usage', async () => {
     await start(manifests);
-    const days = ({ validFromDate, validToDate }: X509Certificate) => Math.round((+validToDate - +validFromDate) / day);
-    const leaves = byRole(false).map(certificateIn);
+    const days = ({ validFromDate, validToDate }: X509Certificate) =>
+      Math.round((+validToDate - +validFromDate) / dayMs);
+    const leaves = secretsByRole(false).map(certificateIn);
     expect(leaves.map(days)).toEqual(Array(10).fill(90));
-    expect(byRole(true).map(certificateIn).map(days)).toEqual(Array(6).fill(3650));
+    expect(secretsByRole(true).map(certificateIn).map(days)).toEqual(Array(6).fill(3650));
     expect(new Set(leaves.map(({ subject }) => subject)).size).toBe(leaves.length);
     const [serverAuth, clientAuth] = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
-    for (const name of byRole(false))
+    for (const name of secretsByRole(false))
       expect(certificateIn(name).keyUsage).toEqual(
         name.endsWith('-transport') ? [serverAuth, clientAuth] : [serverAuth],
       );
@@ -216,41 +225,41 @@ describe('a whole cloud', () => {
 
   it('renews every leaf certificate after 60 days and replaces one member of a cluster at a time', async () => {
     await start(manifests);
-    const [leaves, cas] = [byRole(false), byRole(true)];
+    const [leaves, cas] = [secretsByRole(false), secretsByRole(true)];
     const [before, casBefore, tracker] = [serials(leaves), serials(cas), trackPods()];
-    await skip(60 * day - 1_200_000);
+    await advanceWithOperatorStopped(60 * dayMs - 1_200_000);
     await cloud.clock.advance(60_000);
     expect(serials(leaves)).toEqual(before);
-    let fewest = 3;
-    await converge(tracker, () => (fewest = Math.min(fewest, ...sets.map(readyMembers))));
+    let minReadyMembers = 3;
+    await converge(tracker, () => (minReadyMembers = Math.min(minReadyMembers, ...sets.map(readyMembers))));
     expect(serials(leaves).filter((serial) => before.includes(serial))).toEqual([]);
     expect(serials(cas)).toEqual(casBefore);
-    expect(fewest).toBe(2);
+    expect(minReadyMembers).toBe(2);
   });
 
   it('rolls over every CA before it expires, and no Pod rejects another at any time', async () => {
     await start(manifests);
     // Renew the leaf certificates shortly before the CAs are due.
-    await skip(2440 * day);
+    await advanceWithOperatorStopped(2440 * dayMs);
     await converge(trackPods());
-    const [cas, tracker] = [byRole(true), trackPods()];
+    const [cas, tracker] = [secretsByRole(true), trackPods()];
     const before = serials(cas);
-    await skip(11 * day);
-    let fewest = 3;
-    await converge(tracker, () => (fewest = Math.min(fewest, ...sets.map(readyMembers))));
+    await advanceWithOperatorStopped(11 * dayMs);
+    let minReadyMembers = 3;
+    await converge(tracker, () => (minReadyMembers = Math.min(minReadyMembers, ...sets.map(readyMembers))));
     expect(serials(cas).filter((serial) => before.includes(serial))).toEqual([]);
     expect([...tracker.failures]).toEqual([]);
-    expect(fewest).toBe(2);
+    expect(minReadyMembers).toBe(2);
   });
 
   it.each([
-    { what: 'the leaf certificates', downtime: 100 * day },
-    { what: 'the CAs', downtime: 4000 * day },
+    { what: 'the leaf certificates', downtime: 100 * dayMs },
+    { what: 'the CAs', downtime: 4000 * dayMs },
   ])('recovers after the operator was down past the expiry of $what', async ({ downtime }) => {
     await start(manifests);
     const tracker = trackPods();
     const old = new Set(serverPods().map(({ metadata }) => metadata.uid));
-    await skip(downtime);
+    await advanceWithOperatorStopped(downtime);
     // A new member cannot join members with an expired certificate, so the rollout must not wait for it.
     const mixed = new Set<string>();
     await converge(tracker, () => {
@@ -261,7 +270,7 @@ describe('a whole cloud', () => {
     });
     expect([...mixed]).toEqual([]);
     for (const name of secretsWithCertificates())
-      expect(+certificateIn(name).validToDate).toBeGreaterThan(cloud.clock.now() + 89 * day);
+      expect(+certificateIn(name).validToDate).toBeGreaterThan(cloud.clock.now() + 89 * dayMs);
   });
 
   it.each([
@@ -271,7 +280,7 @@ describe('a whole cloud', () => {
     ['Nova', 'c-nova', 'internal-tls'],
     ['OpenStackControlPlane', 'c', 'authority'],
   ])('%s/%s rotates %s on request', async (kind, name, target) => {
-    await start([['OpenStackControlPlane', 'c', smallCloud]]);
+    await start([['OpenStackControlPlane', 'c', minimalSpec]]);
     const [before, tracker] = [serials([`${name}-${target}`]), trackPods()];
     await annotate(kind, name, 'rotate', `${target}=1`);
     await converge(tracker);
@@ -287,11 +296,11 @@ describe('a whole cloud', () => {
     ['c-ovn-transport', 'tls.key', null],
     ['c-rabbitmq-tls-ca', 'tls.crt', 'corrupt'],
   ])('reissues Secret/%s when %s is set to %s', async (name, key, value) => {
-    await start([['OpenStackControlPlane', 'c', smallCloud]]);
+    await start([['OpenStackControlPlane', 'c', minimalSpec]]);
     await cloud.clock.advance(60_000);
     const tracker = trackPods();
-    await write(name, { [key]: value });
-    await cloud.clock.until(() => dataOf(name)[key]?.startsWith('-----BEGIN') === true, 60_000);
+    await writeSecret(name, { [key]: value });
+    await cloud.clock.advanceUntil(() => dataOf(name)[key]?.startsWith('-----BEGIN') === true, 60_000);
     expect(certificateIn(name).checkPrivateKey(createPrivateKey(dataOf(name)['tls.key'] ?? ''))).toBe(true);
     await converge(tracker);
     expect([...tracker.failures]).toEqual([]);
@@ -308,7 +317,7 @@ describe('a CA rollover', () => {
     await annotate('MariaDB', 'mariadb', 'rotate', 'tls=1');
     await cloud.clock.advance(60_000);
     expect(isReady(cloud.cr('MariaDB', 'mariadb'))).toBe(true);
-    await skip(80 * day);
+    await advanceWithOperatorStopped(80 * dayMs);
     await cloud.clock.advance(60_000);
     expect(serials(['mariadb-tls'])).toEqual(before);
     expect(conditionOf(cloud.cr('MariaDB', 'mariadb'), 'Stalled')).toMatchObject({
@@ -334,20 +343,20 @@ describe('an API certificate', () => {
 
   async function startWithCA(notAfter?: number): Promise<void> {
     await start(keystoneStack());
-    const ca = await anAuthority(notAfter);
-    await write('mine', { 'tls.crt': ca.certificate, 'tls.key': ca.key });
+    const ca = await createTestCa(notAfter);
+    await writeSecret('mine', { 'tls.crt': ca.certificate, 'tls.key': ca.key });
     await cloud.apply('Keystone', 'keystone', { tls: { caSecretName: 'mine' } });
     await cloud.clock.advance(600_000);
   }
 
   it('has the subject, lifetime and key type of the spec of the control plane', async () => {
-    await start([['OpenStackControlPlane', 'c', smallCloud]]);
-    await cloud.apply('OpenStackControlPlane', 'c', { ...smallCloud, tls: { enabled: true, certificate } });
+    await start([['OpenStackControlPlane', 'c', minimalSpec]]);
+    await cloud.apply('OpenStackControlPlane', 'c', { ...minimalSpec, tls: { enabled: true, certificate } });
     await cloud.clock.advance(600_000);
     const issued = certificateIn('c-glance-internal-tls');
     expect(issued.toLegacyObject().subject).toMatchObject({ C: 'DE', O: 'Größe', CN: 'api.example.org' });
     expect(issued.publicKey.asymmetricKeyDetails?.namedCurve).toBe('secp384r1');
-    await skip(+issued.validToDate - cloud.clock.now() - 2.1 * 3_600_000);
+    await advanceWithOperatorStopped(+issued.validToDate - cloud.clock.now() - 2.1 * 3_600_000);
     await cloud.clock.advance(60_000);
     expect(serials(['c-glance-internal-tls'])).toEqual([issued.serialNumber]);
     expect(conditionOf(cloud.cr('Glance', 'c-glance'), 'CertificateExpiring')?.status).toBe('False');
@@ -357,7 +366,7 @@ describe('an API certificate', () => {
 
   it('is requested from cert-manager with these fields', async () => {
     await start(keystoneStack());
-    await install(cloud, Certificate);
+    await installStubCrd(cloud, Certificate);
     await cloud.apply('Keystone', 'keystone', { tls: { issuerRef: { name: 'vault' }, certificate } });
     await cloud.clock.advance(60_000);
     expect(cloud.get(Certificate, 'keystone-issued-tls')?.['spec']).toMatchObject({
@@ -389,8 +398,8 @@ describe('an API certificate', () => {
 
   it('names the damaged key of a user-provided CA that prevents its reissue', async () => {
     await startWithCA();
-    await write('mine', { 'tls.key': 'corrupt' });
-    await write('keystone-internal-tls', { 'tls.crt': 'corrupt' });
+    await writeSecret('mine', { 'tls.key': 'corrupt' });
+    await writeSecret('keystone-internal-tls', { 'tls.crt': 'corrupt' });
     await cloud.clock.advance(60_000);
     expect(conditionOf(keystone(), 'Stalled')).toMatchObject({
       status: 'True',

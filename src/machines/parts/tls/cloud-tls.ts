@@ -1,76 +1,83 @@
 import { z } from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
-import { Certified } from '../../engine/certificates.ts';
-import type { Child } from '../../engine/child.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import type { Status } from '../../engine/status/stored.ts';
-import type { PublicEndpoints } from '../openstack/public-spec.ts';
-import { caSecretName, issuerRef, tlsModes, type Secured } from '../spec.ts';
+import { CertificateSecretID } from '../../engine/certificates.ts';
+import type { ManagedResource } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import type { CustomResourceStatus } from '../../engine/status/stored.ts';
+import type { PublicEndpointsSpec } from '../openstack/public-spec.ts';
+import { caSecretNameField, issuerRefField, tlsModes, type TlsSpec } from '../spec.ts';
 import type { CertificateStatus } from './api-certificate.ts';
-import { bundleOf, without } from './bundle.ts';
-import { certificateAuthority } from './ca.ts';
-import { certificateOptions } from './certificate-options.ts';
+import { mergePemBundles, subtractPemBundle } from './bundle.ts';
+import { selfSignedCASecret } from './ca.ts';
+import { certificateOptionsField } from './certificate-options.ts';
 
 /** TLS of all APIs of a cloud, which go from step to step together. */
-export const cloudTLS = z
+export const controlPlaneTlsField = z
   .strictObject({
     enabled: z.boolean().default(false).describe('Whether the OpenStack APIs serve TLS. Defaults to false.'),
-    issuerRef,
-    caSecretName,
-    certificate: certificateOptions,
+    issuerRef: issuerRefField,
+    caSecretName: caSecretNameField,
+    certificate: certificateOptionsField,
   })
   .prefault({})
   .describe(
     'TLS configuration of all OpenStack APIs. The operator generates a CA unless issuerRef or caSecretName is set. You can change these settings on a running control plane.',
   );
 
-export interface Cloud {
-  readonly tls: z.output<typeof cloudTLS>;
-  readonly endpoints?: { readonly public?: PublicEndpoints | undefined } | undefined;
+export interface ControlPlaneTlsSpec {
+  readonly tls: z.output<typeof controlPlaneTlsField>;
+  readonly endpoints?: { readonly public?: PublicEndpointsSpec | undefined } | undefined;
 }
 
 /** Signs the certificates of the APIs, where nobody has named another authority. */
-export const authority: Child<Cloud> = certificateAuthority<Cloud>(
-  Certified.authority,
+export const controlPlaneCASecret: ManagedResource<ControlPlaneTlsSpec> = selfSignedCASecret<ControlPlaneTlsSpec>(
+  CertificateSecretID.authority,
   'ECDSA-P256',
-  ({ tls }) => !tls.enabled || signerIn(tls) !== undefined,
+  ({ tls }) => !tls.enabled || issuerSpecOf(tls) !== undefined,
 );
 
 /**
  * What the API of this block is told, by how all of them are now. `needsPlain`: whether somebody calls them without TLS
  * whatever the catalog says.
  */
-export function securedBy(
-  scope: Scope<Cloud>,
+export function buildServiceTlsSpec(
+  scope: RenderContext<ControlPlaneTlsSpec>,
   id: string,
-  made: (api: Api) => KubeObject | undefined,
-  needsPlain: () => boolean,
-): Secured {
+  getLiveApi: (api: ApiId) => KubeObject | undefined,
+  needsPlainHttp: () => boolean,
+): TlsSpec {
   const { tls } = scope.cr.spec;
-  const apis = callers.flatMap((api) => {
-    const live = made(api);
+  const apis = apisInCallerOrder.flatMap((api) => {
+    const live = getLiveApi(api);
     return live === undefined ? [] : [[api, live] as const];
   });
-  const end = tls.enabled ? (needsPlain() ? 'Preferred' : 'Required') : undefined;
-  const mode = nextMode(Object.fromEntries(apis), id, end);
+  const targetMode = tls.enabled ? (needsPlainHttp() ? 'Preferred' : 'Required') : undefined;
+  const mode = nextTlsMode(Object.fromEntries(apis), id, targetMode);
   if (mode === undefined) return {};
-  const own = securedOf(made(id as Api)).tls;
+  const currentTls = getTlsSpec(getLiveApi(id as ApiId)).tls;
   // On the way back it keeps who has signed, though the spec may not name him any more.
-  const signer = signerIn(tls) ?? (tls.enabled ? undefined : signerIn(own ?? {}));
-  const trust = trustOf(
+  const issuerSpec = issuerSpecOf(tls) ?? (tls.enabled ? undefined : issuerSpecOf(currentTls ?? {}));
+  const trust = planTrustBundles(
     apis.map(([, live]) => live),
-    own?.caBundle,
+    currentTls?.caBundle,
   );
-  const certificate = tls.enabled ? tls.certificate : own?.certificate;
+  const certificate = tls.enabled ? tls.certificate : currentTls?.certificate;
   const options = certificate === undefined ? {} : { certificate };
-  return { tls: { mode, ...(signer ?? { caSecretName: childName(scope, authority.id) }), ...options, ...trust } };
+  return {
+    tls: {
+      mode,
+      ...(issuerSpec ?? { caSecretName: managedResourceName(scope, controlPlaneCASecret.id) }),
+      ...options,
+      ...trust,
+    },
+  };
 }
 
-type Signer = Pick<Cloud['tls'], 'issuerRef' | 'caSecretName'>;
+type IssuerSpec = Pick<ControlPlaneTlsSpec['tls'], 'issuerRef' | 'caSecretName'>;
 
-function signerIn({ issuerRef: issuer, caSecretName: secret }: Signer): Signer | undefined {
-  const named = secret === undefined ? undefined : { caSecretName: secret };
-  return issuer === undefined ? named : { issuerRef: issuer, ...named };
+function issuerSpecOf({ issuerRef: issuer, caSecretName: secret }: IssuerSpec): IssuerSpec | undefined {
+  const secretSpec = secret === undefined ? undefined : { caSecretName: secret };
+  return issuer === undefined ? secretSpec : { issuerRef: issuer, ...secretSpec };
 }
 
 /**
@@ -80,64 +87,79 @@ function signerIn({ issuerRef: issuer, caSecretName: secret }: Signer): Signer |
  *     caBundle      old    old    old, new    new
  *     nextCABundle         new
  */
-function trustOf(apis: readonly KubeObject[], before: string | undefined) {
-  const signing = bundleOf(...apis.map((api) => certificateOf(api)?.caBundle));
-  const coming = bundleOf(...apis.map((api) => certificateOf(api)?.nextCABundle));
+function planTrustBundles(apis: readonly KubeObject[], currentBundle: string | undefined) {
+  const activeCAs = mergePemBundles(...apis.map((api) => getCertificateStatus(api)?.caBundle));
+  const pendingCAs = mergePemBundles(...apis.map((api) => getCertificateStatus(api)?.nextCABundle));
   const isTrusted = apis.every((api) => {
-    const { caBundle, nextCABundle } = securedOf(api).tls ?? {};
-    return isReadyNow(api) && without(coming, bundleOf(caBundle, nextCABundle)) === '';
+    const { caBundle, nextCABundle } = getTlsSpec(api).tls ?? {};
+    return (
+      isReadyAtCurrentGeneration(api) && subtractPemBundle(pendingCAs, mergePemBundles(caBundle, nextCABundle)) === ''
+    );
   });
-  const caBundle = bundleOf(signing, isTrusted ? coming : before);
-  const nextCABundle = without(coming, caBundle);
+  const caBundle = mergePemBundles(activeCAs, isTrusted ? pendingCAs : currentBundle);
+  const nextCABundle = subtractPemBundle(pendingCAs, caBundle);
   return { ...(caBundle === '' ? {} : { caBundle }), ...(nextCABundle === '' ? {} : { nextCABundle }) };
 }
 
-type Apis = Readonly<Record<string, KubeObject>>;
-type Mode = (typeof tlsModes)[number] | undefined;
-const steps: readonly Mode[] = [undefined, ...tlsModes];
+type LiveApis = Readonly<Record<string, KubeObject>>;
+type TlsMode = (typeof tlsModes)[number] | undefined;
+const modeSequence: readonly TlsMode[] = [undefined, ...tlsModes];
 
 /**
  * Who calls before whom he calls: a program keeps the catalog that it was given as it logged in. Each is started anew with
  * its step, and only then is a port closed to which it might have been sent.
  */
-const callers = ['neutron', 'nova', 'placement', 'glance', 'keystone'] as const;
-type Api = (typeof callers)[number];
+const apisInCallerOrder = ['neutron', 'nova', 'placement', 'glance', 'keystone'] as const;
+type ApiId = (typeof apisInCallerOrder)[number];
 
 /**
  * The next step on the way to `end`: first all answer by TLS as well, then they call each other by it, then one after the
  * other answers to nothing else; and back. Each is begun once all are Ready with the one before. What is new begins at the
  * end.
  */
-export function nextMode(apis: Apis, id: string, end: Mode): Mode {
-  const stepOf = (api: KubeObject): number => steps.indexOf(securedOf(api).tls?.mode);
-  const now = Object.values(apis).map(stepOf);
-  const [least, most, last] = [Math.min(...now), Math.max(...now), steps.indexOf(end)];
-  const own = apis[id];
-  if (own === undefined || now.length === 0) return now.length === 0 ? end : steps[last > least ? most : least];
+export function nextTlsMode(apis: LiveApis, id: string, targetMode: TlsMode): TlsMode {
+  const modeIndexOf = (api: KubeObject): number => modeSequence.indexOf(getTlsSpec(api).tls?.mode);
+  const currentIndexes = Object.values(apis).map(modeIndexOf);
+  const [lowest, highest, target] = [
+    Math.min(...currentIndexes),
+    Math.max(...currentIndexes),
+    modeSequence.indexOf(targetMode),
+  ];
+  const liveApi = apis[id];
+  if (liveApi === undefined || currentIndexes.length === 0)
+    return currentIndexes.length === 0 ? targetMode : modeSequence[target > lowest ? highest : lowest];
   // Who never got a certificate is never Ready with it, and nobody has been sent to that port.
-  const lacking = Object.values(apis).filter((api) => stepOf(api) > 0 && certificateOf(api) === undefined).length;
-  if (end === undefined && lacking >= (steps[most] === 'Optional' ? 1 : now.length)) return undefined;
-  const isBegun = least !== most;
-  if (!isBegun && !Object.values(apis).every(isReadyNow)) return steps[least];
+  const withoutCertificateCount = Object.values(apis).filter(
+    (api) => modeIndexOf(api) > 0 && getCertificateStatus(api) === undefined,
+  ).length;
+  if (
+    targetMode === undefined &&
+    withoutCertificateCount >= (modeSequence[highest] === 'Optional' ? 1 : currentIndexes.length)
+  )
+    return undefined;
+  const isTransitioning = lowest !== highest;
+  if (!isTransitioning && !Object.values(apis).every(isReadyAtCurrentGeneration)) return modeSequence[lowest];
   // Some may have gone on already.
-  const next = isBegun ? (last > least ? most : least) : least + Math.sign(last - least);
-  const closes = steps[next] === undefined || steps[next] === 'Required';
+  const next = isTransitioning ? (target > lowest ? highest : lowest) : lowest + Math.sign(target - lowest);
+  const closesPort = modeSequence[next] === undefined || modeSequence[next] === 'Required';
   const isDone = (api: KubeObject | undefined): boolean =>
-    api === undefined || (stepOf(api) === next && isReadyNow(api));
-  const isNext = callers.slice(0, callers.indexOf(id as Api)).every((caller) => isDone(apis[caller]));
-  return steps[!closes || isNext ? next : stepOf(own)];
+    api === undefined || (modeIndexOf(api) === next && isReadyAtCurrentGeneration(api));
+  const isNext = apisInCallerOrder
+    .slice(0, apisInCallerOrder.indexOf(id as ApiId))
+    .every((caller) => isDone(apis[caller]));
+  return modeSequence[!closesPort || isNext ? next : modeIndexOf(liveApi)];
 }
 
-export function securedOf(api: KubeObject | undefined): Secured {
+export function getTlsSpec(api: KubeObject | undefined): TlsSpec {
   return api?.['spec'] ?? {};
 }
 
-export function certificateOf(api: KubeObject | undefined): CertificateStatus['certificate'] {
+export function getCertificateStatus(api: KubeObject | undefined): CertificateStatus['certificate'] {
   return (api?.['status'] as CertificateStatus | undefined)?.certificate;
 }
 
-export function isReadyNow(api: KubeObject): boolean {
-  const { observedGeneration, conditions = [] } = (api['status'] ?? {}) as Partial<Status>;
-  const isReady = conditions.some((one) => one.type === 'Ready' && one.status === 'True');
+export function isReadyAtCurrentGeneration(api: KubeObject): boolean {
+  const { observedGeneration, conditions = [] } = (api['status'] ?? {}) as Partial<CustomResourceStatus>;
+  const isReady = conditions.some((condition) => condition.type === 'Ready' && condition.status === 'True');
   return isReady && observedGeneration === api.metadata.generation;
 }

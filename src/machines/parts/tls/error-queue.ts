@@ -1,15 +1,15 @@
-import type { Files } from '../../engine/child.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
+import type { FileTemplates } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
 import type { KollaFile } from '../pods/kolla-pod.ts';
-import type { Mount } from '../pods/pod-spec.ts';
+import type { ContainerMount } from '../pods/pod-spec.ts';
 
-const file = 'sitecustomize.py';
+const scriptFileName = 'sitecustomize.py';
 
 /**
  * OpenSSL wants the error queue of a thread empty before each read and write; Python does not see to that (python/cpython#148594),
  * and under eventlet all connections have one thread. A conductor was seen to spin for ever so: connected, ready, and silent.
  */
-export const clearingScript = `import _ssl
+export const opensslErrorWorkaroundScript = `import _ssl
 import ctypes
 import ssl
 
@@ -28,22 +28,22 @@ for name in ("read", "write", "send", "do_handshake"):
     setattr(ssl.SSLSocket, name, clearing(getattr(ssl.SSLSocket, name)))
 `;
 
-export const clearingFiles: Files = { [file]: [clearingScript] };
+export const opensslErrorWorkaroundFiles: FileTemplates = { [scriptFileName]: [opensslErrorWorkaroundScript] };
 
-interface Clearing {
+interface WorkaroundContainerOptions {
   readonly env: Readonly<Record<string, string>>;
-  readonly mounts: readonly Mount[];
+  readonly mounts: readonly ContainerMount[];
   /** Instead of `mounts`, of a program that Kolla starts. */
   readonly files: readonly KollaFile[];
 }
 
 /** The environment and files that make Python load the script when a program of this service starts. */
-export function clearing<Spec>(scope: Scope<Spec>, service: string): Clearing {
+export function opensslErrorWorkaround<Spec>(scope: RenderContext<Spec>, service: string): WorkaroundContainerOptions {
   const directory = `/etc/${service}`;
-  const at = `${directory}/${file}`;
+  const path = `${directory}/${scriptFileName}`;
   return {
     env: { PYTHONPATH: directory },
-    mounts: [{ at, secret: childName(scope, 'config'), file }],
-    files: [{ key: file, dest: at, owner: service }],
+    mounts: [{ path, secret: managedResourceName(scope, 'config'), file: scriptFileName }],
+    files: [{ key: scriptFileName, dest: path, owner: service }],
   };
 }

@@ -1,23 +1,29 @@
 import type { KubeObject } from '../../../kube/object.ts';
-import { shortKeyID, type CertificateRequest, type CertificateView } from '../../engine/certificates.ts';
-import type { Child, Finding, Generators } from '../../engine/child.ts';
-import { childName, type Scope } from '../../engine/scope.ts';
-import { generated, withoutRotationRequest, type Renewal } from '../data/secret.ts';
-import { isUnheard } from '../pods/pods.ts';
-import { bundleOf } from './bundle.ts';
-import { certificateAuthority, readCA, type CA } from './ca.ts';
-import { expiryOf, leafLifetime, renewalTime, validityOf, type Lifetime } from './lifetime.ts';
+import { shortKeyID, type CertificateRequest, type ParsedCertificate } from '../../engine/certificates.ts';
+import type { ManagedResource, Observation, SecretGenerators } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext } from '../../engine/scope.ts';
+import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../data/secret.ts';
+import { isNodeUnreachable } from '../pods/pods.ts';
+import { mergePemBundles } from './bundle.ts';
+import { selfSignedCASecret, readSigningCA, type SigningCA } from './ca.ts';
+import {
+  earliestExpiryTime,
+  leafCertificateLifetime,
+  certificateRenewalTime,
+  certificateValidityPeriod,
+  type CertificateLifetime,
+} from './lifetime.ts';
 import { certificatesOfPod } from './pod-certificates.ts';
-import { builtInSubject, secretOf } from './signer.ts';
+import { defaultCertificateSubject, getCachedSecret } from './signer.ts';
 
-interface InternalCertificate<Spec> {
+interface InternalCertificateOptions<Spec> {
   /** The suffix of the leaf Secret and its rotation target. The CA uses `<id>-ca`. */
   readonly id: 'tls' | 'transport';
   readonly usage: Exclude<CertificateRequest['usage'], 'ca'>;
-  readonly dnsNames?: (scope: Scope<Spec>) => readonly string[];
+  readonly dnsNames?: (scope: RenderContext<Spec>) => readonly string[];
   /** Defaults to 90 days. */
-  readonly lifetime?: Lifetime;
-  readonly unless?: (spec: Spec) => boolean;
+  readonly lifetime?: CertificateLifetime;
+  readonly isUnused?: (spec: Spec) => boolean;
 }
 
 /**
@@ -30,114 +36,130 @@ interface InternalCertificate<Spec> {
  *     waits until       all Pods    no Pod has
  *                       trust new   the old leaf
  */
-export function internalCertificate<Spec>(part: InternalCertificate<Spec>): readonly Child<Spec>[] {
-  const { id, unless = () => false } = part;
+export function certificateWithDedicatedCA<Spec>(
+  options: InternalCertificateOptions<Spec>,
+): readonly ManagedResource<Spec>[] {
+  const { id, isUnused = () => false } = options;
   const caID = `${id}-ca`;
-  const unused = generated<Spec>({ id, keys: {}, unless, rotate: { as: id } });
-  const look = (scope: Scope<Spec>): Finding => {
-    if (unless(scope.cr.spec)) return unused.look(scope);
-    const ca = readCA(scope, caID);
+  const baseSecret = generatedSecret<Spec>({ id, keys: {}, isUnused, rotate: { target: id } });
+  const observe = (scope: RenderContext<Spec>): Observation => {
+    if (isUnused(scope.cr.spec)) return baseSecret.observe(scope);
+    const ca = readSigningCA(scope, caID);
     // The CA child replaces a CA that is due, and this child continues in the next pass.
     if (ca === undefined || scope.now >= ca.renewAt)
-      return waitingForCA(scope, childName(scope, id), childName(scope, caID));
-    const plan = planLeaf(scope, part, ca);
-    const secret = generated<Spec>({ id, keys: plan.keys, rotate: { as: id }, renewal: () => plan.renewal });
-    const found = secret.look(plan.isUntrusted ? withoutRotationRequest(scope) : scope);
-    return found.is === 'ready' ? { ...found, ...plan.waiting } : found;
+      return waitingForCA(scope, managedResourceName(scope, id), managedResourceName(scope, caID));
+    const plan = planLeaf(scope, options, ca);
+    const secret = generatedSecret<Spec>({ id, keys: plan.keys, rotate: { target: id }, renewal: () => plan.renewal });
+    const observation = secret.observe(plan.isUntrusted ? withoutRotationRequest(scope) : scope);
+    return observation.health === 'ready' ? { ...observation, ...plan.waiting } : observation;
   };
-  return [certificateAuthority(caID, 'Ed25519', unless), { ...unused, look }];
+  return [selfSignedCASecret(caID, 'Ed25519', isUnused), { ...baseSecret, observe }];
 }
 
-function waitingForCA<Spec>(scope: Scope<Spec>, name: string, caName: string): Finding {
-  const settled = secretOf(scope, name) !== undefined;
+function waitingForCA<Spec>(scope: RenderContext<Spec>, name: string, caName: string): Observation {
+  const exists = getCachedSecret(scope, name) !== undefined;
   const message = `Secret/${name} is waiting for the CA in Secret/${caName}`;
-  return { is: settled ? 'ready' : 'absent', settled, reason: 'Waiting', message, by: { kind: 'Secret', name } };
+  return {
+    health: exists ? 'ready' : 'absent',
+    completed: exists,
+    reason: 'Waiting',
+    message,
+    involvedObject: { kind: 'Secret', name },
+  };
 }
 
 interface LeafPlan {
   /** Generates a new key and certificate, and the bundle that goes with them. */
-  readonly keys: Generators;
-  readonly renewal: Renewal;
+  readonly keys: SecretGenerators;
+  readonly renewal: SecretRenewal;
   /** True while some Pods would reject a certificate of the current CA. */
   readonly isUntrusted?: true;
   /** Reports the Pod that the rollover is waiting for. */
-  readonly waiting?: Partial<Finding>;
+  readonly waiting?: Partial<Observation>;
 }
 
 /** Changes to the Pods of other resources do not trigger a reconcile, so a rollover polls. */
-const pollMs = 10_000;
+const pollIntervalMs = 10_000;
 
-function planLeaf<Spec>(scope: Scope<Spec>, part: InternalCertificate<Spec>, ca: CA): LeafPlan {
+function planLeaf<Spec>(
+  scope: RenderContext<Spec>,
+  options: InternalCertificateOptions<Spec>,
+  ca: SigningCA,
+): LeafPlan {
   const { now } = scope;
-  const { lifetime = leafLifetime } = part;
-  const name = childName(scope, part.id);
-  const secret = secretOf(scope, name);
-  const { chain = [], authorities = [], hasKey = false } = secret?.certificates ?? {};
+  const { lifetime = leafCertificateLifetime } = options;
+  const name = managedResourceName(scope, options.id);
+  const secret = getCachedSecret(scope, name);
+  const { chain = [], caCertificates = [], hasMatchingKey = false } = secret?.certificates ?? {};
   const [leaf, issuer] = chain;
   const current = ca.certificate;
-  const previous = authorities.filter((other) => other.pem !== current.pem && now < expiryOf([other]));
-  const bundle = (...others: readonly CertificateView[]): Generators => ({
-    'ca.crt': { make: 'text', text: bundleOf(current.pem, ...others.map(({ pem }) => pem)) },
+  const previous = caCertificates.filter((other) => other.pem !== current.pem && now < earliestExpiryTime([other]));
+  const bundle = (...others: readonly ParsedCertificate[]): SecretGenerators => ({
+    'ca.crt': { make: 'text', text: mergePemBundles(current.pem, ...others.map(({ pem }) => pem)) },
   });
-  const keys = { ...leafKeys(scope, part, ca), ...bundle(...previous) };
-  const reissue = (why: string): LeafPlan => ({ keys, renewal: { why } });
+  const keys = { ...leafKeys(scope, options, ca), ...bundle(...previous) };
+  const reissue = (reason: string): LeafPlan => ({ keys, renewal: { reason } });
 
   // Without a valid certificate there is no working state to preserve.
-  const hasNames = (part.dnsNames?.(scope) ?? []).every((dnsName) => leaf?.names.includes(dnsName));
-  if (leaf === undefined || issuer === undefined || !hasKey || !hasNames || secret?.unfit !== undefined)
+  const hasNames = (options.dnsNames?.(scope) ?? []).every((dnsName) => leaf?.dnsNames.includes(dnsName));
+  if (leaf === undefined || issuer === undefined || !hasMatchingKey || !hasNames || secret?.invalidKeys !== undefined)
     return reissue(
       'reissuing the certificate because the certificate, its private key or the CA bundle is missing or invalid',
     );
-  const expiry = expiryOf(chain);
+  const expiry = earliestExpiryTime(chain);
   if (now >= expiry || now < leaf.notBefore)
     return reissue('reissuing the certificate because it has expired or is not valid yet');
 
-  const waitFor = (pod: KubeObject, what: string): Partial<Finding> => ({
-    message: `Secret/${name}: the CA rollover is waiting for the replacement of Pod/${pod.metadata.name}, which ${what}`,
+  const waitingForPod = (pod: KubeObject, detail: string): Partial<Observation> => ({
+    message: `Secret/${name}: the CA rollover is waiting for the replacement of Pod/${pod.metadata.name}, which ${detail}`,
   });
-  if (!authorities.some(({ pem }) => pem === current.pem)) {
-    const renewal = { why: 'adding the new CA to the trust bundle', keys: bundle(...previous) };
+  if (!caCertificates.some(({ pem }) => pem === current.pem)) {
+    const renewal = { reason: 'adding the new CA to the trust bundle', keys: bundle(...previous) };
     return { keys, renewal, isUntrusted: true };
   }
   if (issuer.pem !== current.pem) {
     const [oldID, newID] = [shortKeyID(issuer.subjectKeyID), shortKeyID(current.subjectKeyID)];
-    const pod = findPod(scope, ({ trusts }) => trusts.includes(oldID) && !trusts.includes(newID));
+    const pod = findPod(scope, ({ caKeyIDs }) => caKeyIDs.includes(oldID) && !caKeyIDs.includes(newID));
     if (pod === undefined) return reissue('reissuing the certificate with the new CA, which all Pods now trust');
     const isOverdue = now >= expiry - lifetime.renewBefore / 2;
     const waiting = {
-      ...waitFor(pod, 'does not trust the new CA'),
-      ...(isOverdue ? ({ is: 'blocked', reason: 'RenewalOverdue', stalled: true } as const) : {}),
+      ...waitingForPod(pod, 'does not trust the new CA'),
+      ...(isOverdue ? ({ health: 'blocked', reason: 'RenewalOverdue', stalled: true } as const) : {}),
     };
-    return { keys, renewal: { wakeAt: now + pollMs }, isUntrusted: true, waiting };
+    return { keys, renewal: { requeueAt: now + pollIntervalMs }, isUntrusted: true, waiting };
   }
 
-  const wakeAt = renewalTime(now, leaf, lifetime, [current]);
-  if (now >= wakeAt) return reissue('reissuing the certificate because it is due for renewal');
-  if (authorities.length === 1) return { keys, renewal: { wakeAt } };
+  const renewAt = certificateRenewalTime(now, leaf, lifetime, [current]);
+  if (now >= renewAt) return reissue('reissuing the certificate because it is due for renewal');
+  if (caCertificates.length === 1) return { keys, renewal: { requeueAt: renewAt } };
   const previousIDs = previous.map(({ subjectKeyID }) => shortKeyID(subjectKeyID));
   const pod = findPod(scope, ({ leaves }) => leaves.some(({ issuerID }) => previousIDs.includes(issuerID)));
   if (pod === undefined)
     return {
       keys,
-      renewal: { why: 'removing the previous CA from the trust bundle, because no Pod uses it', keys: bundle() },
+      renewal: { reason: 'removing the previous CA from the trust bundle, because no Pod uses it', keys: bundle() },
     };
   return {
     keys,
-    renewal: { wakeAt: now + pollMs },
-    waiting: waitFor(pod, 'still uses a certificate signed by the previous CA'),
+    renewal: { requeueAt: now + pollIntervalMs },
+    waiting: waitingForPod(pod, 'still uses a certificate signed by the previous CA'),
   };
 }
 
-function leafKeys<Spec>(scope: Scope<Spec>, part: InternalCertificate<Spec>, ca: CA): Generators {
+function leafKeys<Spec>(
+  scope: RenderContext<Spec>,
+  options: InternalCertificateOptions<Spec>,
+  ca: SigningCA,
+): SecretGenerators {
   const request = {
-    usage: part.usage,
-    subject: builtInSubject(scope, childName(scope, part.id === 'tls' ? '' : part.id)),
-    dnsNames: part.dnsNames?.(scope) ?? [],
-    ...validityOf(scope.now, part.lifetime ?? leafLifetime, [ca.certificate]),
+    usage: options.usage,
+    subject: defaultCertificateSubject(scope, managedResourceName(scope, options.id === 'tls' ? '' : options.id)),
+    dnsNames: options.dnsNames?.(scope) ?? [],
+    ...certificateValidityPeriod(scope.now, options.lifetime ?? leafCertificateLifetime, [ca.certificate]),
   };
   return {
     'tls.key': { make: 'signing key', type: 'Ed25519' },
-    'tls.crt': { make: 'certificate', of: 'tls.key', request, by: ca.source },
+    'tls.crt': { make: 'certificate', privateKey: 'tls.key', request, issuer: ca.source },
   };
 }
 
@@ -146,7 +168,7 @@ const terminationMarginMs = 60_000;
 
 /** Searches the Pods of all resources in the namespace. A Pod on an unreachable node must not block the other Pods. */
 function findPod<Spec>(
-  { lookup, now }: Scope<Spec>,
+  { lookup, now }: RenderContext<Spec>,
   matches: (certificates: ReturnType<typeof certificatesOfPod>) => boolean,
 ): KubeObject | undefined {
   const hasExited = (pod: KubeObject): boolean =>
@@ -155,6 +177,9 @@ function findPod<Spec>(
     Date.parse(metadata.deletionTimestamp ?? '') + terminationMarginMs < now;
   return lookup
     .namespacePods()
-    .filter((pod) => !hasExited(pod) && !isUnheard(pod) && !isStuckTerminating(pod) && matches(certificatesOfPod(pod)))
+    .filter(
+      (pod) =>
+        !hasExited(pod) && !isNodeUnreachable(pod) && !isStuckTerminating(pod) && matches(certificatesOfPod(pod)),
+    )
     .toSorted((a, b) => a.metadata.name.localeCompare(b.metadata.name))[0];
 }

@@ -1,36 +1,38 @@
 import { Certificate, type KubeObject } from '../../../kube/object.ts';
-import type { Child } from '../../engine/child.ts';
-import { objectFor } from '../../engine/ownership.ts';
-import type { Scope } from '../../engine/scope.ts';
-import { applied, type Judgement } from '../applied.ts';
-import { optional } from '../optional.ts';
-import { currentOf, type Said } from '../said.ts';
-import { commonNameOf, issuedId } from './signer.ts';
-import type { Secured } from '../spec.ts';
+import type { ManagedResource } from '../../engine/child.ts';
+import { buildManagedObject } from '../../engine/ownership.ts';
+import type { RenderContext } from '../../engine/scope.ts';
+import { serverSideAppliedResource, type HealthResult } from '../applied.ts';
+import { optionalResource } from '../optional.ts';
+import { currentConditionsOfType, type ExternalCondition } from '../said.ts';
+import { apiCertificateCommonName, certManagerCertificateId } from './signer.ts';
+import type { TlsSpec } from '../spec.ts';
 
 /** What cert-manager is asked for, where the spec names an issuer. It renews it by itself. */
-export function issued(names: (scope: Scope<Secured>) => readonly string[]): Child<Secured> {
-  const child = applied<Secured>({
-    id: issuedId,
+export function certManagerCertificate(
+  getDnsNames: (scope: RenderContext<TlsSpec>) => readonly string[],
+): ManagedResource<TlsSpec> {
+  const resource = serverSideAppliedResource<TlsSpec>({
+    id: certManagerCertificateId,
     type: Certificate,
-    want: (scope, self) => ({
+    desired: (scope, self) => ({
       object: {
-        ...objectFor(scope, self, self.id),
+        ...buildManagedObject(scope, self, self.id),
         spec: {
-          secretName: self.nameIn(scope),
+          secretName: self.name(scope),
           issuerRef: scope.cr.spec.tls?.issuerRef,
-          dnsNames: names(scope),
-          commonName: commonNameOf(scope, names(scope)),
+          dnsNames: getDnsNames(scope),
+          commonName: apiCertificateCommonName(scope, getDnsNames(scope)),
           ...optionalFields(scope),
           usages: ['digital signature', 'key encipherment', 'server auth'],
         },
       },
     }),
     // How long it lasts and of which type its key is may be said by a policy of the cluster.
-    complete: (_, live) => live,
-    judge,
+    withDefaults: (_, live) => live,
+    assessHealth: assessCertificateHealth,
   });
-  return optional(child, ({ cr }) =>
+  return optionalResource(resource, ({ cr }) =>
     cr.spec.tls?.issuerRef === undefined
       ? { reason: 'NotNeeded', message: 'spec.tls.issuerRef is not set' }
       : undefined,
@@ -38,7 +40,7 @@ export function issued(names: (scope: Scope<Secured>) => readonly string[]): Chi
 }
 
 /** The fields of a cert-manager Certificate for `tls.certificate`. Fields that the spec omits are left to cert-manager. */
-function optionalFields({ cr }: Scope<Secured>): object {
+function optionalFields({ cr }: RenderContext<TlsSpec>): object {
   const { subject, durationHours, renewBeforeHours, keyType } = cr.spec.tls?.certificate ?? {};
   const [, algorithm, size] = /^(\w+)-P?(\d+)$/.exec(keyType ?? '') ?? [];
   return {
@@ -51,14 +53,23 @@ function optionalFields({ cr }: Scope<Secured>): object {
   };
 }
 
-function judge({ cr }: Scope<Secured>, live: KubeObject): Judgement {
+function assessCertificateHealth({ cr }: RenderContext<TlsSpec>, live: KubeObject): HealthResult {
   const { kind, name } = cr.spec.tls?.issuerRef ?? {};
-  const [at, issuer] = [`Certificate/${live.metadata.name}`, `${kind}/${name}`];
-  const { conditions = [] } = (live['status'] ?? {}) as { conditions?: readonly Said[] };
-  const [[ready], [issuing]] = [currentOf(live, conditions, 'Ready'), currentOf(live, conditions, 'Issuing')];
+  const [certificateLabel, issuer] = [`Certificate/${live.metadata.name}`, `${kind}/${name}`];
+  const { conditions = [] } = (live['status'] ?? {}) as { conditions?: readonly ExternalCondition[] };
+  const [[ready], [issuing]] = [
+    currentConditionsOfType(live, conditions, 'Ready'),
+    currentConditionsOfType(live, conditions, 'Issuing'),
+  ];
   if (ready?.status === 'True')
-    return { is: 'ready', settled: true, reason: 'Ready', message: `${at} is signed by ${issuer}` };
-  const said = (issuing ?? ready)?.message?.slice(0, 300) ?? 'cert-manager has not reported a status yet';
-  const message = `${at} is waiting to be signed by ${issuer}: ${said}`;
-  return { is: 'blocked', settled: false, reason: 'CertificatePending', message, stalled: issuing?.status === 'False' };
+    return { health: 'ready', completed: true, reason: 'Ready', message: `${certificateLabel} is signed by ${issuer}` };
+  const detail = (issuing ?? ready)?.message?.slice(0, 300) ?? 'cert-manager has not reported a status yet';
+  const message = `${certificateLabel} is waiting to be signed by ${issuer}: ${detail}`;
+  return {
+    health: 'blocked',
+    completed: false,
+    reason: 'CertificatePending',
+    message,
+    stalled: issuing?.status === 'False',
+  };
 }

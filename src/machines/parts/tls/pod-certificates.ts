@@ -1,8 +1,8 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { Annotation, ForeignLabel } from '../../engine/annotations.ts';
+import { Annotation, KubernetesLabel } from '../../engine/annotations.ts';
 import { parseCertificateIDs, type CertificateIDs } from '../../engine/certificates.ts';
-import type { Scope, SecretView } from '../../engine/scope.ts';
+import type { RenderContext, CachedSecret } from '../../engine/scope.ts';
 
 /**
  * Most servers read their certificates only at startup. Every Pod template therefore lists the certificates that it
@@ -10,17 +10,17 @@ import type { Scope, SecretView } from '../../engine/scope.ts';
  * out which CAs each running Pod trusts.
  */
 
-interface Template {
+interface PodTemplate {
   readonly metadata?: { readonly annotations?: Readonly<Record<string, string>> };
 }
 
-function templateOf(workload: KubeObject | undefined): Template {
-  return (workload?.['spec'] as { template?: Template } | undefined)?.template ?? {};
+function templateOf(workload: KubeObject | undefined): PodTemplate {
+  return (workload?.['spec'] as { template?: PodTemplate } | undefined)?.template ?? {};
 }
 
 /** The annotation for a Pod template, or no annotation if it mounts no certificate. `live` is the current workload. */
-export function certificateAnnotation<Spec>(
-  { lookup, namespace }: Scope<Spec>,
+export function mountedCertificatesAnnotation<Spec>(
+  { lookup, namespace }: RenderContext<Spec>,
   pod: V1PodSpec,
   live: KubeObject | undefined,
 ): Readonly<Record<string, string>> {
@@ -28,11 +28,11 @@ export function certificateAnnotation<Spec>(
   const ids = mounts.flatMap(({ name, subPath }) => {
     const { secretName, items } = pod.volumes?.find((volume) => volume.name === name)?.secret ?? {};
     if (secretName === undefined) return [];
-    const secret = lookup.get(Builtin.Secret, { namespace, name: secretName }) as SecretView | undefined;
+    const secret = lookup.get(Builtin.Secret, { namespace, name: secretName }) as CachedSecret | undefined;
     if (secret === undefined) return [undefined];
     const mounted = items?.map(({ key }) => key) ?? (subPath === undefined ? undefined : [subPath]);
-    return Object.entries(secret.certificateIDs ?? {}).flatMap(([key, found]) =>
-      mounted?.includes(key) === false ? [] : found,
+    return Object.entries(secret.certificateIDs ?? {}).flatMap(([key, keyIDs]) =>
+      mounted?.includes(key) === false ? [] : keyIDs,
     );
   });
   // A missing Secret must not trigger a rollout, because the new Pods could not start.
@@ -44,7 +44,7 @@ export function certificateAnnotation<Spec>(
 }
 
 /** The certificates with which a Pod was started. */
-export function certificatesOfPod({ metadata }: Template): CertificateIDs {
+export function certificatesOfPod({ metadata }: PodTemplate): CertificateIDs {
   return parseCertificateIDs(metadata?.annotations?.[Annotation.certificates] ?? '');
 }
 
@@ -54,22 +54,26 @@ export function certificatesOfPod({ metadata }: Template): CertificateIDs {
  * forever, because the first new member could not join the old ones.
  */
 export function findPodWithUnusableCertificate(
-  set: KubeObject,
+  statefulSet: KubeObject,
   pods: readonly KubeObject[],
   now: number,
 ): KubeObject | undefined {
-  const { updateRevision, observedGeneration } = (set['status'] ?? {}) as Record<string, unknown>;
-  const wanted = certificatesOfPod(templateOf(set));
-  const accepts = ({ trusts }: CertificateIDs, { leaves }: CertificateIDs): boolean =>
-    leaves.every(({ issuerID, notAfter }) => now < notAfter && trusts.includes(issuerID));
-  if (observedGeneration !== set.metadata.generation || wanted.leaves.length === 0 || !accepts(wanted, wanted))
+  const { updateRevision, observedGeneration } = (statefulSet['status'] ?? {}) as Record<string, unknown>;
+  const desired = certificatesOfPod(templateOf(statefulSet));
+  const accepts = ({ caKeyIDs }: CertificateIDs, { leaves }: CertificateIDs): boolean =>
+    leaves.every(({ issuerID, notAfter }) => now < notAfter && caKeyIDs.includes(issuerID));
+  if (
+    observedGeneration !== statefulSet.metadata.generation ||
+    desired.leaves.length === 0 ||
+    !accepts(desired, desired)
+  )
     return undefined;
   return pods.find((pod) => {
     const { labels, deletionTimestamp } = pod.metadata;
-    if (deletionTimestamp !== undefined || labels?.[ForeignLabel.revision] === updateRevision) return false;
-    const own = certificatesOfPod(pod);
+    if (deletionTimestamp !== undefined || labels?.[KubernetesLabel.revision] === updateRevision) return false;
+    const current = certificatesOfPod(pod);
     // A server that becomes a cluster member gets an additional certificate, which its old Pod cannot trust yet.
-    const isSameRole = own.leaves.length === wanted.leaves.length;
-    return !accepts(wanted, own) || (isSameRole && !accepts(own, wanted));
+    const isSameRole = current.leaves.length === desired.leaves.length;
+    return !accepts(desired, current) || (isSameRole && !accepts(current, desired));
   });
 }

@@ -1,58 +1,78 @@
 import { Builtin } from '../../../kube/object.ts';
-import { Certified, type CertificateView, type Subject } from '../../engine/certificates.ts';
-import type { Finding, Generators } from '../../engine/child.ts';
-import { childName, type Scope, type SecretView } from '../../engine/scope.ts';
-import { bundleOf } from './bundle.ts';
-import { expiryOf, hour, leafLifetime, renewalTime, validityOf, type Lifetime } from './lifetime.ts';
-import type { Secured } from '../spec.ts';
+import { CertificateSecretID, type ParsedCertificate, type CertificateSubject } from '../../engine/certificates.ts';
+import type { Observation, SecretGenerators } from '../../engine/child.ts';
+import { managedResourceName, type RenderContext, type CachedSecret } from '../../engine/scope.ts';
+import { mergePemBundles } from './bundle.ts';
+import {
+  earliestExpiryTime,
+  hourMs,
+  leafCertificateLifetime,
+  certificateRenewalTime,
+  certificateValidityPeriod,
+  type CertificateLifetime,
+} from './lifetime.ts';
+import type { TlsSpec } from '../spec.ts';
 
 /** The certificate that an API could have now, by whoever the spec names to sign it. */
-export interface Offer {
+export interface CandidateCertificate {
   /** How the Secret that its Pods read is made. */
-  readonly keys: Generators;
+  readonly keys: SecretGenerators;
   /** Whom its clients have to trust, in PEM. */
-  readonly authority: string;
+  readonly caBundle: string;
   /** When the served certificate of the same CA must be replaced, in milliseconds since the epoch. 0 if it is outdated. */
-  readonly replaceAt: (served: CertificateView) => number;
+  readonly replaceAt: (served: ParsedCertificate) => number;
   /** Why it is none that an API could answer with. */
-  readonly fault: Fault | undefined;
+  readonly problem: CertificateProblem | undefined;
 }
 
-export type Fault = Pick<Finding, 'reason' | 'message' | 'by' | 'stalled' | 'wakeAt'>;
+export type CertificateProblem = Pick<Observation, 'reason' | 'message' | 'involvedObject' | 'stalled' | 'requeueAt'>;
 
 /** The id of what cert-manager is asked for, and of the Secret that it answers in. */
-export const issuedId = 'issued-tls';
+export const certManagerCertificateId = 'issued-tls';
 
 /** `names`: those of the DNS by which the API is called. */
-export function offerFor(scope: Scope<Secured>, names: readonly string[]): Offer {
-  return scope.cr.spec.tls?.issuerRef === undefined ? byAuthority(scope, names) : byIssuer(scope, names);
+export function buildCandidateCertificate(
+  scope: RenderContext<TlsSpec>,
+  dnsNames: readonly string[],
+): CandidateCertificate {
+  return scope.cr.spec.tls?.issuerRef === undefined
+    ? candidateFromCASecret(scope, dnsNames)
+    : candidateFromCertManager(scope, dnsNames);
 }
 
-function byAuthority(scope: Scope<Secured>, names: readonly string[]): Offer {
+function candidateFromCASecret(scope: RenderContext<TlsSpec>, dnsNames: readonly string[]): CandidateCertificate {
   const name = scope.cr.spec.tls?.caSecretName ?? '';
-  const secret = secretOf(scope, name);
+  const secret = getCachedSecret(scope, name);
   const chain = secret?.certificates?.chain ?? [];
-  const authority = bundleOf(...chain.map(({ pem }) => pem));
-  const by = { name, resourceVersion: secret?.metadata.resourceVersion };
+  const caBundle = mergePemBundles(...chain.map(({ pem }) => pem));
+  const source = { name, resourceVersion: secret?.metadata.resourceVersion };
   const { certificate: options = {} } = scope.cr.spec.tls ?? {};
   const { keyType = 'ECDSA-P256' } = options;
-  const lifetime = lifetimeOf(scope);
-  const subject = { ...builtInSubject(scope, commonNameOf(scope, names)), ...options.subject };
-  const request = { usage: 'server', subject, dnsNames: names, ...validityOf(scope.now, lifetime, chain) } as const;
+  const lifetime = apiCertificateLifetime(scope);
+  const subject = {
+    ...defaultCertificateSubject(scope, apiCertificateCommonName(scope, dnsNames)),
+    ...options.subject,
+  };
+  const request = {
+    usage: 'server',
+    subject,
+    dnsNames,
+    ...certificateValidityPeriod(scope.now, lifetime, chain),
+  } as const;
   const parameters = JSON.stringify({ subject, keyType, duration: lifetime.duration });
-  const stored = secretOf(scope, childName(scope, Certified.api))?.digests[parametersKey];
-  const isCurrent = (served: CertificateView): boolean =>
-    stored === scope.digest(base64(parameters)) && names.every((each) => served.names.includes(each));
+  const stored = getCachedSecret(scope, managedResourceName(scope, CertificateSecretID.api))?.digests[parametersKey];
+  const isCurrent = (served: ParsedCertificate): boolean =>
+    stored === scope.digest(base64(parameters)) && dnsNames.every((dnsName) => served.dnsNames.includes(dnsName));
   return {
     keys: {
       'tls.key': { make: 'signing key', type: keyType },
-      'tls.crt': { make: 'certificate', of: 'tls.key', request, by },
-      'ca.crt': { make: 'text', text: authority },
+      'tls.crt': { make: 'certificate', privateKey: 'tls.key', request, issuer: source },
+      'ca.crt': { make: 'text', text: caBundle },
       [parametersKey]: { make: 'text', text: parameters },
     },
-    authority,
-    replaceAt: (served) => (isCurrent(served) ? renewalTime(scope.now, served, lifetime, chain) : 0),
-    fault: faultOf(scope, name, 'spec.tls.caSecretName', chain, cannotSign(chain)),
+    caBundle,
+    replaceAt: (served) => (isCurrent(served) ? certificateRenewalTime(scope.now, served, lifetime, chain) : 0),
+    problem: findCertificateProblem(scope, name, 'spec.tls.caSecretName', chain, validateCAChain(chain)),
   };
 }
 
@@ -64,157 +84,181 @@ function base64(text: string): string {
 }
 
 /** The default subject of the certificates that the operator issues. */
-export function builtInSubject({ namespace }: { readonly namespace: string }, commonName: string): Subject {
+export function defaultCertificateSubject(
+  { namespace }: { readonly namespace: string },
+  commonName: string,
+): CertificateSubject {
   return { organizations: ['openstack-operator'], organizationalUnits: [namespace], commonName };
 }
 
 /** RFC 5280, appendix A.1. */
-const maxCommonName = 64;
+const maxCommonNameLength = 64;
 
 /** The common name of an API certificate. `names` are its DNS names. */
-export function commonNameOf({ cr }: Scope<Secured>, [dnsName = '']: readonly string[]): string {
-  return cr.spec.tls?.certificate?.commonName ?? (dnsName.length > maxCommonName ? dnsName.split('.')[0]! : dnsName);
+export function apiCertificateCommonName({ cr }: RenderContext<TlsSpec>, [dnsName = '']: readonly string[]): string {
+  return (
+    cr.spec.tls?.certificate?.commonName ?? (dnsName.length > maxCommonNameLength ? dnsName.split('.')[0]! : dnsName)
+  );
 }
 
 /** The lifetime of an API certificate according to the spec. */
-export function lifetimeOf({ cr }: Scope<Secured>): Lifetime {
-  const { durationHours = leafLifetime.duration / hour, renewBeforeHours = durationHours / 3 } =
+export function apiCertificateLifetime({ cr }: RenderContext<TlsSpec>): CertificateLifetime {
+  const { durationHours = leafCertificateLifetime.duration / hourMs, renewBeforeHours = durationHours / 3 } =
     cr.spec.tls?.certificate ?? {};
-  return { duration: durationHours * hour, renewBefore: Math.round(renewBeforeHours * hour) };
+  return { duration: durationHours * hourMs, renewBefore: Math.round(renewBeforeHours * hourMs) };
 }
 
-function cannotSign(chain: readonly CertificateView[]): string | undefined {
-  const [none, root] = [chain.find(({ isAuthority }) => !isAuthority), chain.at(-1)];
-  if (none !== undefined)
-    return `'${none.subject}' is not a CA certificate. A CA certificate requires CA:TRUE and the key usage keyCertSign`;
+function validateCAChain(chain: readonly ParsedCertificate[]): string | undefined {
+  const [nonCA, root] = [chain.find(({ isCA }) => !isCA), chain.at(-1)];
+  if (nonCA !== undefined)
+    return `'${nonCA.subject}' is not a CA certificate. A CA certificate requires CA:TRUE and the key usage keyCertSign`;
   if (root?.issuer === root?.subject) return undefined;
   return `the certificate chain is incomplete: '${root?.subject}' is signed by '${root?.issuer}'. Add the certificate of that CA to the key 'ca.crt'`;
 }
 
-function byIssuer(scope: Scope<Secured>, names: readonly string[]): Offer {
-  const name = childName(scope, issuedId);
-  const secret = secretOf(scope, name);
+function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: readonly string[]): CandidateCertificate {
+  const name = managedResourceName(scope, certManagerCertificateId);
+  const secret = getCachedSecret(scope, name);
   const { caSecretName = name } = scope.cr.spec.tls ?? {};
-  const trusted = secretOf(scope, caSecretName)?.certificates?.authorities ?? [];
-  const chain = continued(secret?.certificates?.chain ?? [], caSecretName === name ? [] : trusted);
-  const authority = bundleOf(...trusted.map(({ pem }) => pem));
-  const of = { name, resourceVersion: secret?.metadata.resourceVersion };
-  const unfit = (): string | undefined => {
-    const has = chain[0]?.names ?? [];
-    const lacking = names.filter((one) => !has.includes(one));
-    if (lacking.length > 0)
-      return `the certificate is valid for ${has.join(', ') || 'no DNS name'}, but not for ${lacking.join(', ')}`;
-    if (trusted.some(({ pem }) => pem === chain.at(-1)?.pem)) return cannotSign(chain.slice(1));
-    const signed = `the certificate is signed by the CA '${chain.at(-1)?.issuer}', which is missing from the key 'ca.crt'`;
+  const trusted = getCachedSecret(scope, caSecretName)?.certificates?.caCertificates ?? [];
+  const chain = completeChain(secret?.certificates?.chain ?? [], caSecretName === name ? [] : trusted);
+  const caBundle = mergePemBundles(...trusted.map(({ pem }) => pem));
+  const source = { name, resourceVersion: secret?.metadata.resourceVersion };
+  const validateCertificate = (): string | undefined => {
+    const actualNames = chain[0]?.dnsNames ?? [];
+    const missingNames = dnsNames.filter((dnsName) => !actualNames.includes(dnsName));
+    if (missingNames.length > 0)
+      return `the certificate is valid for ${actualNames.join(', ') || 'no DNS name'}, but not for ${missingNames.join(', ')}`;
+    if (trusted.some(({ pem }) => pem === chain.at(-1)?.pem)) return validateCAChain(chain.slice(1));
+    const missingCAMessage = `the certificate is signed by the CA '${chain.at(-1)?.issuer}', which is missing from the key 'ca.crt'`;
     return caSecretName === name
-      ? `${signed}. Set spec.tls.caSecretName to a Secret whose 'ca.crt' contains this CA`
-      : `${signed} of Secret/${caSecretName}`;
+      ? `${missingCAMessage}. Set spec.tls.caSecretName to a Secret whose 'ca.crt' contains this CA`
+      : `${missingCAMessage} of Secret/${caSecretName}`;
   };
   return {
     keys: {
-      'tls.key': { make: 'copy', of, key: 'tls.key' },
-      'tls.crt': { make: 'copy', of, key: 'tls.crt' },
-      'ca.crt': { make: 'text', text: authority },
+      'tls.key': { make: 'copy', privateKey: source, key: 'tls.key' },
+      'tls.crt': { make: 'copy', privateKey: source, key: 'tls.crt' },
+      'ca.crt': { make: 'text', text: caBundle },
       [parametersKey]: { make: 'text', text: JSON.stringify({ copiedFrom: name }) },
     },
-    authority,
+    caBundle,
     replaceAt: ({ pem }) => (pem === chain[0]?.pem ? Infinity : 0),
-    fault: faultOf(scope, name, 'issued by cert-manager', chain, unfit()),
+    problem: findCertificateProblem(scope, name, 'issued by cert-manager', chain, validateCertificate()),
   };
 }
 
 /** With those above it that lie in another Secret: an authority may get another key and keep its name. */
-function continued(chain: readonly CertificateView[], others: readonly CertificateView[]): readonly CertificateView[] {
+function completeChain(
+  chain: readonly ParsedCertificate[],
+  others: readonly ParsedCertificate[],
+): readonly ParsedCertificate[] {
   const last = chain.at(-1);
   if (last === undefined || last.issuer === last.subject) return chain;
-  const above = others.find(
+  const issuerCertificate = others.find(
     ({ subject, subjectKeyID }) => subject === last.issuer && subjectKeyID === (last.authorityKeyID ?? subjectKeyID),
   );
-  return above === undefined
+  return issuerCertificate === undefined
     ? chain
-    : continued(
-        [...chain, above],
-        others.filter((one) => one !== above),
+    : completeChain(
+        [...chain, issuerCertificate],
+        others.filter((other) => other !== issuerCertificate),
       );
 }
 
 /** What may be wrong with any Secret of a certificate and its key; `unfit` says what is with this one besides. */
-function faultOf(
-  scope: Scope<Secured>,
+function findCertificateProblem(
+  scope: RenderContext<TlsSpec>,
   name: string,
-  whose: string,
-  chain: readonly CertificateView[],
-  unfit: string | undefined,
-): Fault | undefined {
-  const [by, at] = [{ kind: 'Secret', name }, `Secret/${name} (${whose})`];
-  const secret = secretOf(scope, name);
+  origin: string,
+  chain: readonly ParsedCertificate[],
+  validationError: string | undefined,
+): CertificateProblem | undefined {
+  const [involvedObject, secretLabel] = [{ kind: 'Secret', name }, `Secret/${name} (${origin})`];
+  const secret = getCachedSecret(scope, name);
   if (secret === undefined) {
-    if (scope.lookup.isUnread(Builtin.Secret, { namespace: scope.namespace, name }))
+    if (scope.lookup.isExistenceUnknown(Builtin.Secret, { namespace: scope.namespace, name }))
       return {
         reason: 'SecretUnreadable',
-        message: `${at} has not been read yet, or the operator lacks permission to read it`,
-        by,
+        message: `${secretLabel} has not been read yet, or the operator lacks permission to read it`,
+        involvedObject,
       };
-    return { reason: 'SecretNotFound', message: `${at} does not exist`, by };
+    return { reason: 'SecretNotFound', message: `${secretLabel} does not exist`, involvedObject };
   }
-  const invalid = (why: string): Fault => ({
+  const invalid = (detail: string): CertificateProblem => ({
     reason: 'CertificateInvalid',
-    message: `${at}: ${why}`,
-    by,
+    message: `${secretLabel}: ${detail}`,
+    involvedObject,
     stalled: true,
   });
   if (chain.length === 0)
     return invalid("the key 'tls.crt' must contain PEM-encoded certificates of at most 8 KiB in total");
-  const isNotPem = (key: string): boolean => secret.unfit?.includes(key) === true;
-  if (secret.certificates?.hasKey !== true) {
+  const isNotPem = (key: string): boolean => secret.invalidKeys?.includes(key) === true;
+  if (secret.certificates?.hasMatchingKey !== true) {
     return invalid(
       isNotPem('tls.key')
         ? "the key 'tls.key' is not an unencrypted private key in PEM format. Replace it"
         : "the key 'tls.key' does not match the first certificate in 'tls.crt'",
     );
   }
-  if (unfit !== undefined && isNotPem('ca.crt') && secret.certificates.authorities.length === 0)
-    return invalid(`the key 'ca.crt' contains no certificates in PEM format; ${unfit}`);
-  const end = endOf(chain, lifetimeOf(scope));
-  if (end !== undefined && end.at <= scope.now)
-    return { reason: 'CertificateExpired', message: `${at}: ${end.of} expired at ${end.time}`, by, stalled: true };
-  if (unfit !== undefined) return invalid(unfit);
-  const wakeAt = Math.max(...chain.map(({ notBefore }) => notBefore));
-  if (wakeAt <= scope.now) return undefined;
-  const message = `${at}: the certificate is not valid before ${new Date(wakeAt).toISOString()}`;
-  return { reason: 'CertificatePending', message, by, wakeAt: Math.min(wakeAt, scope.now + 60_000) };
+  if (validationError !== undefined && isNotPem('ca.crt') && secret.certificates.caCertificates.length === 0)
+    return invalid(`the key 'ca.crt' contains no certificates in PEM format; ${validationError}`);
+  const expiry = chainExpiry(chain, apiCertificateLifetime(scope));
+  if (expiry !== undefined && expiry.expiresAt <= scope.now)
+    return {
+      reason: 'CertificateExpired',
+      message: `${secretLabel}: ${expiry.description} expired at ${expiry.timestamp}`,
+      involvedObject,
+      stalled: true,
+    };
+  if (validationError !== undefined) return invalid(validationError);
+  const validFrom = Math.max(...chain.map(({ notBefore }) => notBefore));
+  if (validFrom <= scope.now) return undefined;
+  const message = `${secretLabel}: the certificate is not valid before ${new Date(validFrom).toISOString()}`;
+  return { reason: 'CertificatePending', message, involvedObject, requeueAt: Math.min(validFrom, scope.now + 60_000) };
 }
 
 /** Times are milliseconds since the epoch. */
-export interface End {
+export interface CertificateExpiry {
   /** Which certificate, in words. */
-  readonly of: string;
-  readonly at: number;
+  readonly description: string;
+  readonly expiresAt: number;
   /** The same by RFC 3339. */
-  readonly time: string;
+  readonly timestamp: string;
   /** From then on it should have been renewed: cert-manager begins with that when a third of its life is left. */
-  readonly nearFrom: number;
+  readonly overdueAt: number;
 }
 
-const month = 30 * 86_400_000;
+const monthMs = 30 * 86_400_000;
 
 /** A certificate ends with the first of those that it is signed by; undefined: none of them has an end. */
-export function endOf(chain: readonly CertificateView[], { renewBefore }: Lifetime): End | undefined {
-  const at = expiryOf(chain);
+export function chainExpiry(
+  chain: readonly ParsedCertificate[],
+  { renewBefore }: CertificateLifetime,
+): CertificateExpiry | undefined {
+  const expiresAt = earliestExpiryTime(chain);
   // If a certificate expires together with its CA, the CA is the cause.
-  const first = chain.findLast(({ notAfter }) => notAfter === at);
-  if (first === undefined) return undefined;
+  const firstToExpire = chain.findLast(({ notAfter }) => notAfter === expiresAt);
+  if (firstToExpire === undefined) return undefined;
   return {
-    of: first.isAuthority
-      ? `The CA certificate '${first.subject}'`
-      : `The certificate for ${first.names[0] ?? 'an unnamed host'}`,
-    at,
-    time: `${new Date(at).toISOString().slice(0, 19)}Z`,
-    nearFrom:
-      at - Math.min(month, Math.round((at - first.notBefore) / 6), first.isAuthority ? Infinity : renewBefore / 2),
+    description: firstToExpire.isCA
+      ? `The CA certificate '${firstToExpire.subject}'`
+      : `The certificate for ${firstToExpire.dnsNames[0] ?? 'an unnamed host'}`,
+    expiresAt,
+    timestamp: `${new Date(expiresAt).toISOString().slice(0, 19)}Z`,
+    overdueAt:
+      expiresAt -
+      Math.min(
+        monthMs,
+        Math.round((expiresAt - firstToExpire.notBefore) / 6),
+        firstToExpire.isCA ? Infinity : renewBefore / 2,
+      ),
   };
 }
 
-export function secretOf<Spec>({ lookup, namespace }: Scope<Spec>, name: string): SecretView | undefined {
-  return lookup.get(Builtin.Secret, { namespace, name }) as SecretView | undefined;
+export function getCachedSecret<Spec>(
+  { lookup, namespace }: RenderContext<Spec>,
+  name: string,
+): CachedSecret | undefined {
+  return lookup.get(Builtin.Secret, { namespace, name }) as CachedSecret | undefined;
 }

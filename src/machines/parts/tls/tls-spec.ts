@@ -1,47 +1,47 @@
 import { z } from 'zod';
-import { objectName, refusedUnless, text } from '../validation.ts';
-import { certificateOptions } from './certificate-options.ts';
+import { objectNameField, celValidations, patternStringField } from '../validation.ts';
+import { certificateOptionsField } from './certificate-options.ts';
 
 export const tlsModes = ['Optional', 'Preferred', 'Required'] as const;
 
-export const issuerRef = z
+export const issuerRefField = z
   .strictObject({
-    name: objectName('an issuer', 253).describe('Name of the cert-manager issuer.'),
-    kind: text(
+    name: objectNameField('an issuer', 253).describe('Name of the cert-manager issuer.'),
+    kind: patternStringField(
       63,
       /^[A-Z][A-Za-z0-9]*$/,
       'kind must start with an uppercase letter and contain only letters and digits, such as Issuer or ClusterIssuer',
     )
       .default('Issuer')
       .describe('Kind of the issuer, such as Issuer or ClusterIssuer. Defaults to Issuer.'),
-    group: objectName('an API group', 253)
+    group: objectNameField('an API group', 253)
       .default('cert-manager.io')
       .describe('API group of the issuer. Defaults to cert-manager.io.'),
   })
   .optional()
   .describe('Reference to the cert-manager issuer that issues and renews the API certificates.');
 
-export const caSecretName = objectName('a Secret in this namespace')
+export const caSecretNameField = objectNameField('a Secret in this namespace')
   .optional()
   .describe(
     'Name of a Secret with the CA certificate and key (`tls.crt`, `tls.key`) that the operator uses to sign the API certificates. If issuerRef is also set, cert-manager signs the certificates instead, and the operator reads only `ca.crt` from this Secret. Set both fields if your issuer does not publish its CA certificate.',
   );
 
-const certificates = text(
+const pemBundleField = patternStringField(
   32_768,
   /^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$/,
   'a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key',
 ).optional();
 
-export const tls = z
+export const apiTlsField = z
   .strictObject({
-    issuerRef,
-    caSecretName,
-    certificate: certificateOptions,
-    caBundle: certificates.describe(
+    issuerRef: issuerRefField,
+    caSecretName: caSecretNameField,
+    certificate: certificateOptionsField,
+    caBundle: pemBundleField.describe(
       'PEM-encoded CA certificates that this service and its clients trust. A new API certificate is used only if one of these CAs signed it. If omitted, the CA that signed the API certificate is trusted.',
     ),
-    nextCABundle: certificates.describe(
+    nextCABundle: pemBundleField.describe(
       'Additional PEM-encoded CA certificates for this service to trust during a CA rotation. This field holds a new CA until all other services also trust that CA.',
     ),
     mode: z
@@ -52,7 +52,7 @@ export const tls = z
       ),
   })
   .meta(
-    refusedUnless({
+    celValidations({
       rule: 'has(self.issuerRef) || has(self.caSecretName)',
       message: 'tls must specify a certificate issuer. Set issuerRef or caSecretName',
     }),
@@ -61,6 +61,6 @@ export const tls = z
   .describe('TLS configuration of the API. If omitted, the API serves plain HTTP.');
 
 /** What a resource with an API says of it. */
-export interface Secured {
-  readonly tls?: z.output<typeof tls>;
+export interface TlsSpec {
+  readonly tls?: z.output<typeof apiTlsField>;
 }

@@ -1,76 +1,90 @@
 import { parse as parseYaml, YAMLParseError } from 'yaml';
 import { apiVersionOf, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import { isRecord, type JsonObject } from '../../json.ts';
-import { badRequest, invalidFor, Refusal, Unreadable } from '../../refusal.ts';
-import type { Served } from '../../store/registry.ts';
-import { type Body, mediaTypeOf } from '../request.ts';
-import { duplicates, goRecord } from './go-json.ts';
+import { badRequestError, invalidFieldsError, StatusError, DecodeError } from '../../refusal.ts';
+import type { ServedResourceType } from '../../store/registry.ts';
+import { type RequestBody, mediaTypeOf } from '../request.ts';
+import { findDuplicateJsonKeys, parseJsonObjectWithGoErrors } from './go-json.ts';
 
 /** The object in the body of a create or replace. What the body leaves out of its type is that of the request. */
-export function objectIn(body: Body, asked: ResourceType, served: Served, warn: Warn, isStrict: boolean): KubeObject {
-  const value = recordIn(body, asked);
-  const again = mediaTypeOf(body.contentType) === 'application/yaml' ? [] : duplicates(body.text);
-  const told = again.map((path) => `duplicate field "${path}"`);
-  if (isStrict && told.length > 0) throw new Unreadable(asked, `strict decoding error: ${told.join(', ')}`);
-  told.forEach(warn);
-  if (served.custom) checkCustomType(value, asked, body.text);
+export function parseObjectBody(
+  body: RequestBody,
+  requestedType: ResourceType,
+  served: ServedResourceType,
+  warn: WarningHandler,
+  isStrict: boolean,
+): KubeObject {
+  const value = parseBodyRecord(body, requestedType);
+  const duplicatePaths = mediaTypeOf(body.contentType) === 'application/yaml' ? [] : findDuplicateJsonKeys(body.text);
+  const warnings = duplicatePaths.map((path) => `duplicate field "${path}"`);
+  if (isStrict && warnings.length > 0)
+    throw new DecodeError(requestedType, `strict decoding error: ${warnings.join(', ')}`);
+  warnings.forEach(warn);
+  if (served.custom) checkCustomType(value, requestedType, body.text);
   const metadata = isRecord(value['metadata']) ? value['metadata'] : {};
   return {
     ...value,
-    apiVersion: value['apiVersion'] ?? apiVersionOf(asked),
-    kind: value['kind'] ?? asked.kind,
+    apiVersion: value['apiVersion'] ?? apiVersionOf(requestedType),
+    kind: value['kind'] ?? requestedType.kind,
     metadata: { ...metadata },
   } as unknown as KubeObject;
 }
 
 /** What an apply sends: YAML, or JSON, which is YAML too. */
-export function configIn({ text }: Body, asked: ResourceType, isStrict: boolean): KubeObject {
+export function parseApplyBody({ text }: RequestBody, requestedType: ResourceType, isStrict: boolean): KubeObject {
   let value: unknown;
   try {
     value = parseYaml(text, { maxAliasCount: 100, uniqueKeys: isStrict, logLevel: 'error' }) as unknown;
   } catch (error) {
-    throw badRequest(yamlError(error, text));
+    throw badRequestError(formatYamlError(error, text));
   }
   if (value !== null && !isRecord(value)) {
-    const sort = Array.isArray(value) ? 'array' : typeof value;
-    const why = `json: cannot unmarshal ${sort} into Go value of type map[string]interface {}`;
-    throw badRequest(`error decoding YAML: error unmarshaling JSON: while decoding JSON: ${why}`);
+    const jsonType = Array.isArray(value) ? 'array' : typeof value;
+    const detail = `json: cannot unmarshal ${jsonType} into Go value of type map[string]interface {}`;
+    throw badRequestError(`error decoding YAML: error unmarshaling JSON: while decoding JSON: ${detail}`);
   }
   const config = (value ?? {}) as Partial<KubeObject>;
   const { apiVersion = '', kind = '' } = config;
-  if (apiVersion !== apiVersionOf(asked) || kind !== asked.kind) {
+  if (apiVersion !== apiVersionOf(requestedType) || kind !== requestedType.kind) {
     const version = apiVersion.includes('/') ? apiVersion : `/${apiVersion}`;
-    throw badRequest(`invalid object type: ${version}, Kind=${kind}`);
+    throw badRequestError(`invalid object type: ${version}, Kind=${kind}`);
   }
   return { ...config, metadata: isRecord(config.metadata) ? config.metadata : {} } as KubeObject;
 }
 
 /** DeleteOptions; without a body there are none. */
-export function deleteOptionsIn({ contentType, text }: Body): JsonObject {
+export function parseDeleteOptionsBody({ contentType, text }: RequestBody): JsonObject {
   if (text.trim() === '') return {};
   checkMediaType(contentType);
   let options: JsonObject;
   try {
-    options = mediaTypeOf(contentType) === 'application/yaml' ? yamlRecord(text) : goRecord(text, HEAD);
+    options =
+      mediaTypeOf(contentType) === 'application/yaml'
+        ? parseYamlObject(text)
+        : parseJsonObjectWithGoErrors(text, GO_TYPE_META_STRUCT);
   } catch (error) {
-    throw badRequest(`couldn't get version/kind; json parse error: ${messageOf(error)}`);
+    throw badRequestError(`couldn't get version/kind; json parse error: ${messageOf(error)}`);
   }
   const { kind = 'DeleteOptions', apiVersion = 'v1' } = options as { kind?: string; apiVersion?: string };
   if (kind === 'DeleteOptions') return options;
-  throw badRequest(`no kind "${kind}" is registered for version "${apiVersion}" in scheme "pkg/runtime/scheme.go:111"`);
+  throw badRequestError(
+    `no kind "${kind}" is registered for version "${apiVersion}" in scheme "pkg/runtime/scheme.go:111"`,
+  );
 }
 
-type Warn = (warning: string) => void;
+type WarningHandler = (warning: string) => void;
 
-const HEAD = `struct { APIVersion string "json:\\"apiVersion,omitempty\\""; Kind string "json:\\"kind,omitempty\\"" }`;
+const GO_TYPE_META_STRUCT = `struct { APIVersion string "json:\\"apiVersion,omitempty\\""; Kind string "json:\\"kind,omitempty\\"" }`;
 
-function recordIn({ contentType, text }: Body, { kind }: ResourceType): JsonObject {
+function parseBodyRecord({ contentType, text }: RequestBody, { kind }: ResourceType): JsonObject {
   checkMediaType(contentType);
   try {
-    return mediaTypeOf(contentType) === 'application/yaml' ? yamlRecord(text) : goRecord(text, HEAD);
+    return mediaTypeOf(contentType) === 'application/yaml'
+      ? parseYamlObject(text)
+      : parseJsonObjectWithGoErrors(text, GO_TYPE_META_STRUCT);
   } catch (error) {
-    const why = `couldn't get version/kind; json parse error: ${messageOf(error)} (${excerpt(text)})`;
-    throw badRequest(`the object provided is unrecognized (must be of type ${kind}): ${why}`);
+    const detail = `couldn't get version/kind; json parse error: ${messageOf(error)} (${excerpt(text)})`;
+    throw badRequestError(`the object provided is unrecognized (must be of type ${kind}): ${detail}`);
   }
 }
 
@@ -78,33 +92,33 @@ function checkMediaType(contentType: string | undefined): void {
   const mediaType = mediaTypeOf(contentType);
   if (['', 'application/json', 'application/yaml'].includes(mediaType)) return;
   if (mediaType.startsWith('application/vnd.kubernetes.protobuf') || mediaType.startsWith('application/cbor')) {
-    const why = `the sandbox does not support the content type ${mediaType} for this request. Save the object to a file and use kubectl apply -f`;
-    throw new Refusal('Unsupported', why, 415, undefined, 'UnsupportedMediaType');
+    const detail = `the sandbox does not support the content type ${mediaType} for this request. Save the object to a file and use kubectl apply -f`;
+    throw new StatusError('Unsupported', detail, 415, undefined, 'UnsupportedMediaType');
   }
   const accepted = 'application/json, application/yaml, application/vnd.kubernetes.protobuf';
-  const why = `the body of the request was in an unknown format - accepted media types include: ${accepted}`;
-  throw new Refusal('Unsupported', why, 415, undefined, 'UnsupportedMediaType');
+  const detail = `the body of the request was in an unknown format - accepted media types include: ${accepted}`;
+  throw new StatusError('Unsupported', detail, 415, undefined, 'UnsupportedMediaType');
 }
 
 /** A custom resource has to say what it is. */
-function checkCustomType(value: JsonObject, asked: ResourceType, text: string): void {
+function checkCustomType(value: JsonObject, requestedType: ResourceType, text: string): void {
   const { kind, apiVersion, metadata } = value as Partial<KubeObject>;
   if (kind === undefined || kind === '') {
-    const why = `Object 'Kind' is missing in '${text}' (${excerpt(text)})`;
-    throw badRequest(`the object provided is unrecognized (must be of type ${asked.kind}): ${why}`);
+    const detail = `Object 'Kind' is missing in '${text}' (${excerpt(text)})`;
+    throw badRequestError(`the object provided is unrecognized (must be of type ${requestedType.kind}): ${detail}`);
   }
-  const expected = apiVersionOf(asked);
+  const expected = apiVersionOf(requestedType);
   if (apiVersion !== expected) {
-    throw badRequest(
+    throw badRequestError(
       `the API version in the data (${apiVersion ?? ''}) does not match the expected API version (${expected})`,
     );
   }
-  if (kind === asked.kind) return;
-  const message = `Invalid value: ${JSON.stringify(kind)}: must be ${asked.kind}`;
-  throw invalidFor({ ...asked, kind }, metadata?.name ?? '', [{ field: 'kind', message }]);
+  if (kind === requestedType.kind) return;
+  const message = `Invalid value: ${JSON.stringify(kind)}: must be ${requestedType.kind}`;
+  throw invalidFieldsError({ ...requestedType, kind }, metadata?.name ?? '', [{ field: 'kind', message }]);
 }
 
-function yamlRecord(text: string): JsonObject {
+function parseYamlObject(text: string): JsonObject {
   const value = parseYaml(text, { maxAliasCount: 100 }) as unknown;
   if (value === null) return {};
   if (!isRecord(value)) throw new SyntaxError('the body is not an object');
@@ -118,7 +132,7 @@ function excerpt(text: string): string {
 }
 
 /** In the words of the server's YAML reader, as far as they are known. */
-function yamlError(error: unknown, text: string): string {
+function formatYamlError(error: unknown, text: string): string {
   const prefix = 'error converting YAML to JSON: yaml:';
   if (!(error instanceof YAMLParseError)) return `error decoding YAML: ${messageOf(error)}`;
   const line = error.linePos?.[0].line ?? 1;

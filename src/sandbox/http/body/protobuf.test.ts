@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { fromProtobuf } from './protobuf.ts';
+import { decodeProtobufObject } from './protobuf.ts';
 
 /** What kubectl 1.36 sends. */
 const deployment =
@@ -9,10 +9,10 @@ const deployment =
 const secret = 'azhzAAoMCgJ2MRIGU2VjcmV0Eh4KEgoCczISABoAIgAqADIAOABCABIGCgFhEgFiGgAaACIA';
 const deleteOptions = 'azhzAAoTCgJ2MRINRGVsZXRlT3B0aW9ucxIAGgAiAA==';
 
-const read = (body: string): unknown => fromProtobuf(Buffer.from(body, 'base64'));
+const decodeBase64Body = (body: string): unknown => decodeProtobufObject(Buffer.from(body, 'base64'));
 
 it('reads what `kubectl create deployment --replicas=0` sends: the zero that was meant, and none that Go adds', () => {
-  expect(read(deployment)).toEqual({
+  expect(decodeBase64Body(deployment)).toEqual({
     apiVersion: 'apps/v1',
     kind: 'Deployment',
     metadata: { name: 'zero', labels: { app: 'zero' } },
@@ -28,17 +28,22 @@ it('reads what `kubectl create deployment --replicas=0` sends: the zero that was
 });
 
 it('reads Secrets and the options of a deletion', () => {
-  expect(read(secret)).toEqual({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 's2' }, data: { a: 'Yg==' } });
-  expect(read(deleteOptions)).toEqual({ apiVersion: 'v1', kind: 'DeleteOptions' });
+  expect(decodeBase64Body(secret)).toEqual({
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: 's2' },
+    data: { a: 'Yg==' },
+  });
+  expect(decodeBase64Body(deleteOptions)).toEqual({ apiVersion: 'v1', kind: 'DeleteOptions' });
 });
 
 it('reads a time to the microsecond', () => {
   const time = Buffer.from('0880c2c79a0610c0843d', 'hex');
-  const lease = message(
-    [1, message([1, 'coordination.k8s.io/v1'], [2, 'Lease'])],
-    [2, message([1, message([1, 'a'])], [2, message([1, 'me'], [4, time])])],
+  const lease = encodeMessage(
+    [1, encodeMessage([1, 'coordination.k8s.io/v1'], [2, 'Lease'])],
+    [2, encodeMessage([1, encodeMessage([1, 'a'])], [2, encodeMessage([1, 'me'], [4, time])])],
   );
-  expect(fromProtobuf(Buffer.concat([Buffer.from('k8s\0'), lease]))).toEqual({
+  expect(decodeProtobufObject(Buffer.concat([Buffer.from('k8s\0'), lease]))).toEqual({
     apiVersion: 'coordination.k8s.io/v1',
     kind: 'Lease',
     metadata: { name: 'a' },
@@ -49,12 +54,12 @@ it('reads a time to the microsecond', () => {
 it.each([
   ['JSON', Buffer.from('{}')],
   ['a body that was cut', Buffer.from(deployment, 'base64').subarray(0, 60)],
-])('refuses %s', (_what, body) => {
-  expect(() => fromProtobuf(body)).toThrow(expect.objectContaining({ code: 400 }));
+])('refuses %s', (_description, body) => {
+  expect(() => decodeProtobufObject(body)).toThrow(expect.objectContaining({ code: 400 }));
 });
 
 /** Fields that are all shorter than 128 bytes. */
-function message(...fields: [number: number, value: string | Buffer][]): Buffer {
+function encodeMessage(...fields: [number: number, value: string | Buffer][]): Buffer {
   return Buffer.concat(
     fields.flatMap(([number, value]) => {
       const bytes = Buffer.from(value as string);

@@ -1,34 +1,34 @@
-import { timestamp } from '../../api/deletion.ts';
+import { formatTimestamp } from '../../api/deletion.ts';
 import type { JsonObject } from '../../json.ts';
-import { badRequest } from '../../refusal.ts';
+import { badRequestError } from '../../refusal.ts';
 import { PROTOBUF_FIELDS } from './protobuf-fields.ts';
 
-export const PROTOBUF = 'application/vnd.kubernetes.protobuf';
+export const PROTOBUF_MEDIA_TYPE = 'application/vnd.kubernetes.protobuf';
 
 /**
  * The object in a body of protobuf, as JSON has it. Go programs send built-in kinds so, `kubectl create configmap` among
  * them, and do not ask first whether the server reads it. Undefined for other kinds; `BadRequest` for what is no such body.
  */
-export function fromProtobuf(body: Buffer): JsonObject | undefined {
+export function decodeProtobufObject(body: Buffer): JsonObject | undefined {
   if (body.length === 0) return undefined;
   try {
     if (body.subarray(0, 4).toString('latin1') !== MAGIC) throw new Error('missing prefix k8s\\x00');
-    const { 1: type = NOTHING, 2: raw = NOTHING } = bytesIn(body.subarray(4));
-    const { 1: apiVersion = '', 2: kind = '' } = textsIn(type);
+    const { 1: type = EMPTY_BUFFER, 2: raw = EMPTY_BUFFER } = readBytesFields(body.subarray(4));
+    const { 1: apiVersion = '', 2: kind = '' } = readStringFields(type);
     const group = apiVersion.includes('/') ? apiVersion.split(/[./]/)[0] : undefined;
     const name = [`${group}.${kind}`, kind].find((candidate) => MESSAGES.has(candidate));
-    return name === undefined ? undefined : { apiVersion, kind, ...message(name, raw) };
+    return name === undefined ? undefined : { apiVersion, kind, ...decodeMessage(name, raw) };
   } catch (error) {
-    throw badRequest(
+    throw badRequestError(
       `the request body is not a valid Kubernetes protobuf message: ${error instanceof Error ? error.message : String(error)}`,
     );
   }
 }
 
 const MAGIC = 'k8s\0';
-const NOTHING = Buffer.alloc(0);
+const EMPTY_BUFFER = Buffer.alloc(0);
 
-interface Field {
+interface FieldDescriptor {
   /** Empty where the message inside adds its own fields. */
   readonly name: string;
   readonly type: string;
@@ -39,69 +39,69 @@ const MESSAGES = new Map(
     .split('\n')
     .map((line) => {
       const [name = '', ...fields] = line.split(' ');
-      return [name, new Map(fields.map(fieldIn))];
+      return [name, new Map(fields.map(parseFieldDescriptor))];
     }),
 );
 
-function fieldIn(text: string): [number, Field] {
+function parseFieldDescriptor(text: string): [number, FieldDescriptor] {
   const [, name = '', number = '', type = ''] = /^(\w*)=(\d+):(.*)$/.exec(text) ?? [];
   return [Number(number), { name, type }];
 }
 
 /** Fields that a newer client knows are left out, as a server does. */
-function message(name: string, bytes: Buffer): JsonObject {
+function decodeMessage(name: string, bytes: Buffer): JsonObject {
   const object: Record<string, unknown> = {};
-  for (const [number, part] of partsOf(bytes)) {
+  for (const [number, wireValue] of readWireFields(bytes)) {
     const field = MESSAGES.get(name)?.get(number);
-    if (field !== undefined) add(object, field, part);
+    if (field !== undefined) addField(object, field, wireValue);
   }
   return object;
 }
 
-function add(object: Record<string, unknown>, { name, type }: Field, part: Part): void {
+function addField(object: Record<string, unknown>, { name, type }: FieldDescriptor, wireValue: WireValue): void {
   const inner = type.replace(/^(\*|\[\]|\{\})/, '');
   if (type.startsWith('[]')) {
-    ((object[name] ??= []) as unknown[]).push(valueOf(inner, part));
+    ((object[name] ??= []) as unknown[]).push(decodeValue(inner, wireValue));
   } else if (type.startsWith('{}')) {
-    const { 1: key = NOTHING, 2: value = NOTHING } = bytesIn(part as Buffer);
-    object[name] = { ...(object[name] as object | undefined), [key.toString()]: valueOf(inner, value) };
+    const { 1: key = EMPTY_BUFFER, 2: value = EMPTY_BUFFER } = readBytesFields(wireValue as Buffer);
+    object[name] = { ...(object[name] as object | undefined), [key.toString()]: decodeValue(inner, value) };
   } else {
-    const value = valueOf(inner, part);
+    const value = decodeValue(inner, wireValue);
     if (name === '') Object.assign(object, value);
     // Go writes what is not set as well, unless it may be left out.
     else if (value !== null && (type.startsWith('*') || !isZero(value))) object[name] = value;
   }
 }
 
-function valueOf(type: string, part: Part): unknown {
-  if (typeof part === 'bigint') return type === 'bool' ? part !== 0n : Number(BigInt.asIntN(64, part));
+function decodeValue(type: string, wireValue: WireValue): unknown {
+  if (typeof wireValue === 'bigint') return type === 'bool' ? wireValue !== 0n : Number(BigInt.asIntN(64, wireValue));
   switch (type) {
     case 'string':
-      return part.toString();
+      return wireValue.toString();
     case 'bytes':
-      return part.toString('base64');
+      return wireValue.toString('base64');
     case 'Quantity':
-      return textsIn(part)[1] ?? '';
+      return readStringFields(wireValue)[1] ?? '';
     case 'FieldsV1':
-      return JSON.parse(textsIn(part)[1] ?? '{}') as unknown;
+      return JSON.parse(readStringFields(wireValue)[1] ?? '{}') as unknown;
     case 'Time':
     case 'MicroTime':
-      return timeIn(part, type === 'MicroTime');
+      return decodeTime(wireValue, type === 'MicroTime');
     case 'IntOrString': {
-      const { 1: isText, 2: number = 0n, 3: text = NOTHING } = Object.fromEntries(partsOf(part));
+      const { 1: isText, 2: number = 0n, 3: text = EMPTY_BUFFER } = Object.fromEntries(readWireFields(wireValue));
       return isText === 1n ? text.toString() : Number(BigInt.asIntN(64, number as bigint));
     }
     default:
-      return message(type, part);
+      return decodeMessage(type, wireValue);
   }
 }
 
 /** Null for a time that is not set. */
-function timeIn(bytes: Buffer, isExact: boolean): string | null {
-  const { 1: seconds, 2: nanos = 0n } = Object.fromEntries(partsOf(bytes)) as Record<number, bigint>;
+function decodeTime(bytes: Buffer, hasMicroseconds: boolean): string | null {
+  const { 1: seconds, 2: nanos = 0n } = Object.fromEntries(readWireFields(bytes)) as Record<number, bigint>;
   if (seconds === undefined) return null;
-  const text = timestamp(Number(seconds) * 1000);
-  return isExact ? text.replace('Z', `.${String(nanos / 1000n).padStart(6, '0')}Z`) : text;
+  const text = formatTimestamp(Number(seconds) * 1000);
+  return hasMicroseconds ? text.replace('Z', `.${String(nanos / 1000n).padStart(6, '0')}Z`) : text;
 }
 
 function isZero(value: unknown): boolean {
@@ -113,21 +113,21 @@ function isZero(value: unknown): boolean {
   );
 }
 
-type Part = bigint | Buffer;
+type WireValue = bigint | Buffer;
 
 /** Field by field: numbers as they are, all else as its bytes. */
-function* partsOf(bytes: Buffer): Generator<[number: number, part: Part]> {
-  let at = 0;
+function* readWireFields(bytes: Buffer): Generator<[number: number, wireValue: WireValue]> {
+  let offset = 0;
   const varint = (): bigint => {
     let value = 0n;
     for (let shift = 0n; ; shift += 7n) {
-      const byte = bytes[at++];
+      const byte = bytes[offset++];
       if (byte === undefined || shift > 63n) throw new Error('truncated varint');
       value |= BigInt(byte & 0x7f) << shift;
       if (byte < 0x80) return value;
     }
   };
-  while (at < bytes.length) {
+  while (offset < bytes.length) {
     const tag = Number(varint());
     const wire = tag & 7;
     if (wire !== 0 && wire !== 2) throw new Error(`unsupported wire type ${wire}`);
@@ -136,20 +136,21 @@ function* partsOf(bytes: Buffer): Generator<[number: number, part: Part]> {
       yield [tag >>> 3, value];
       continue;
     }
-    const end = at + Number(value);
+    const end = offset + Number(value);
     if (end > bytes.length) throw new Error('truncated field');
-    yield [tag >>> 3, bytes.subarray(at, end)];
-    at = end;
+    yield [tag >>> 3, bytes.subarray(offset, end)];
+    offset = end;
   }
 }
 
-function bytesIn(bytes: Buffer): Record<number, Buffer> {
-  return Object.fromEntries([...partsOf(bytes)].filter(([, part]) => typeof part !== 'bigint')) as Record<
-    number,
-    Buffer
-  >;
+function readBytesFields(bytes: Buffer): Record<number, Buffer> {
+  return Object.fromEntries(
+    [...readWireFields(bytes)].filter(([, wireValue]) => typeof wireValue !== 'bigint'),
+  ) as Record<number, Buffer>;
 }
 
-function textsIn(bytes: Buffer): Record<number, string> {
-  return Object.fromEntries(Object.entries(bytesIn(bytes)).map(([number, part]) => [number, part.toString()]));
+function readStringFields(bytes: Buffer): Record<number, string> {
+  return Object.fromEntries(
+    Object.entries(readBytesFields(bytes)).map(([number, wireValue]) => [number, wireValue.toString()]),
+  );
 }

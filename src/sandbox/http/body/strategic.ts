@@ -1,43 +1,43 @@
-import { fieldTopology, type Topology } from '../../apply/topology.ts';
+import { mergeTopologyOfField, type MergeTopology } from '../../apply/topology.ts';
 import { isRecord, type JsonObject } from '../../json.ts';
-import { badRequest, unsupported } from '../../refusal.ts';
+import { badRequestError, notEmulatedError } from '../../refusal.ts';
 
 /**
  * A strategic merge patch, as kubectl sends it for built-in kinds: lists that have a key are merged by it. Shares with
  * both arguments.
  */
-export function strategicPatch(live: unknown, patch: unknown, topology: Topology): unknown {
+export function applyStrategicMergePatch(live: unknown, patch: unknown, topology: MergeTopology): unknown {
   return mergeRecord(isRecord(live) ? live : {}, isRecord(patch) ? patch : {}, topology);
 }
 
-function mergeRecord(live: JsonObject, patch: JsonObject, topology: Topology): JsonObject {
+function mergeRecord(live: JsonObject, patch: JsonObject, topology: MergeTopology): JsonObject {
   switch (patch['$patch']) {
     case 'replace':
-      return without(patch, '$patch');
+      return omitKey(patch, '$patch');
     case 'delete':
       return {};
     case undefined:
     case 'merge':
       break;
     default:
-      throw badRequest(`Unrecognized directive type: ${JSON.stringify(patch['$patch'])}`);
+      throw badRequestError(`Unrecognized directive type: ${JSON.stringify(patch['$patch'])}`);
   }
-  const kept = patch['$retainKeys'];
-  const merged = Array.isArray(kept)
-    ? Object.fromEntries(Object.entries(live).filter(([key]) => kept.includes(key)))
+  const retainedKeys = patch['$retainKeys'];
+  const merged = Array.isArray(retainedKeys)
+    ? Object.fromEntries(Object.entries(live).filter(([key]) => retainedKeys.includes(key)))
     : { ...live };
   for (const [key, value] of Object.entries(patch)) {
     if (key === '$patch' || key === '$retainKeys') continue;
-    if (key === '$deleteFromPrimitiveList') throw badRequest('invalid patch format of primitive list');
+    if (key === '$deleteFromPrimitiveList') throw badRequestError('invalid patch format of primitive list');
     if (key.startsWith('$deleteFromPrimitiveList/')) {
       const field = key.slice(key.indexOf('/') + 1);
-      const gone = new Set(value as unknown[]);
-      if (Array.isArray(merged[field])) merged[field] = merged[field].filter((item) => !gone.has(item));
+      const deleted = new Set(value as unknown[]);
+      if (Array.isArray(merged[field])) merged[field] = merged[field].filter((item) => !deleted.has(item));
       continue;
     }
     if (key.startsWith('$setElementOrder/')) continue;
-    if (key.startsWith('$')) throw unsupported(`the strategic merge patch directive ${key}`);
-    const inner = fieldTopology(topology, key);
+    if (key.startsWith('$')) throw notEmulatedError(`the strategic merge patch directive ${key}`);
+    const inner = mergeTopologyOfField(topology, key);
     if (value === null) delete merged[key];
     else if (Array.isArray(value)) merged[key] = mergeList(merged[key], value, inner);
     else if (isRecord(value)) merged[key] = mergeRecord(isRecord(merged[key]) ? merged[key] : {}, value, inner);
@@ -47,33 +47,38 @@ function mergeRecord(live: JsonObject, patch: JsonObject, topology: Topology): J
     if (!key.startsWith('$setElementOrder/')) continue;
     const field = key.slice(key.indexOf('/') + 1);
     if (Array.isArray(merged[field]) && Array.isArray(order))
-      merged[field] = inOrder(merged[field], order, listAt(live, field), fieldTopology(topology, field));
+      merged[field] = orderMergedList(merged[field], order, listAt(live, field), mergeTopologyOfField(topology, field));
   }
   return merged;
 }
 
-function mergeList(live: unknown, patch: readonly unknown[], topology: Topology): unknown[] {
-  const old: readonly unknown[] = Array.isArray(live) ? live : [];
+function mergeList(live: unknown, patch: readonly unknown[], topology: MergeTopology): unknown[] {
+  const liveItems: readonly unknown[] = Array.isArray(live) ? live : [];
   if (topology.set === true)
-    return inOrder([...old, ...patch.filter((item) => !old.includes(item))], patch, old, topology);
+    return orderMergedList(
+      [...liveItems, ...patch.filter((item) => !liveItems.includes(item))],
+      patch,
+      liveItems,
+      topology,
+    );
   const key = mergeKeyOf(topology);
   if (key === undefined) return [...patch];
   if (patch.some((item) => isRecord(item) && item['$patch'] === 'replace')) {
     return patch.filter((item) => !(isRecord(item) && item['$patch'] === 'replace'));
   }
-  const merged = [...old];
+  const merged = [...liveItems];
   for (const item of patch) {
-    if (!isRecord(item)) throw badRequest('items of a list with a merge key must be objects');
-    const at = merged.findIndex((other) => isRecord(other) && other[key] === item[key]);
+    if (!isRecord(item)) throw badRequestError('items of a list with a merge key must be objects');
+    const index = merged.findIndex((other) => isRecord(other) && other[key] === item[key]);
     if (item['$patch'] === 'delete') {
-      if (at >= 0) merged.splice(at, 1);
-    } else if (at < 0) {
-      merged.push(without(item, '$patch'));
+      if (index >= 0) merged.splice(index, 1);
+    } else if (index < 0) {
+      merged.push(omitKey(item, '$patch'));
     } else {
-      merged[at] = mergeRecord(merged[at] as JsonObject, item, topology.items ?? {});
+      merged[index] = mergeRecord(merged[index] as JsonObject, item, topology.items ?? {});
     }
   }
-  return inOrder(merged, patch, old, topology);
+  return orderMergedList(merged, patch, liveItems, topology);
 }
 
 function listAt(record: JsonObject, field: string): readonly unknown[] {
@@ -82,7 +87,7 @@ function listAt(record: JsonObject, field: string): readonly unknown[] {
 }
 
 /** Lists are merged by the first of their keys: a port by its number alone, whatever its protocol. */
-function mergeKeyOf({ keys }: Topology): string | undefined {
+function mergeKeyOf({ keys }: MergeTopology): string | undefined {
   return keys?.[0];
 }
 
@@ -90,28 +95,30 @@ function mergeKeyOf({ keys }: Topology): string | undefined {
  * The items that the patch names, in its order; the others in theirs. Between the two, what stood first in the live
  * list stays first, and otherwise the patch goes first.
  */
-function inOrder(
+function orderMergedList(
   list: readonly unknown[],
   order: readonly unknown[],
   live: readonly unknown[],
-  topology: Topology,
+  topology: MergeTopology,
 ): unknown[] {
   const key = mergeKeyOf(topology);
   const idOf = (item: unknown): unknown => (key === undefined ? item : isRecord(item) ? item[key] : undefined);
-  const wanted = order.map(idOf);
-  const stood = live.map(idOf);
-  const named = wanted.flatMap((id) => list.filter((item) => idOf(item) === id));
-  const rest = list.filter((item) => !wanted.includes(idOf(item)));
+  const patchIds = order.map(idOf);
+  const liveIds = live.map(idOf);
+  const patchItems = patchIds.flatMap((id) => list.filter((item) => idOf(item) === id));
+  const liveOnlyItems = list.filter((item) => !patchIds.includes(idOf(item)));
   const ordered: unknown[] = [];
-  while (rest.length > 0 || named.length > 0) {
-    const [mine, theirs] = [stood.indexOf(idOf(rest[0])), stood.indexOf(idOf(named[0]))];
-    const isMine = named.length === 0 || (rest.length > 0 && mine >= 0 && theirs >= 0 && mine < theirs);
-    ordered.push((isMine ? rest : named).shift());
+  while (liveOnlyItems.length > 0 || patchItems.length > 0) {
+    const [liveOnlyIndex, patchIndex] = [liveIds.indexOf(idOf(liveOnlyItems[0])), liveIds.indexOf(idOf(patchItems[0]))];
+    const isLiveOnlyNext =
+      patchItems.length === 0 ||
+      (liveOnlyItems.length > 0 && liveOnlyIndex >= 0 && patchIndex >= 0 && liveOnlyIndex < patchIndex);
+    ordered.push((isLiveOnlyNext ? liveOnlyItems : patchItems).shift());
   }
   return ordered;
 }
 
-function without(record: JsonObject, key: string): JsonObject {
+function omitKey(record: JsonObject, key: string): JsonObject {
   const { [key]: _, ...rest } = record;
   return rest;
 }

@@ -1,82 +1,96 @@
 import type { ResourceType } from '../../../kube/object.ts';
-import type { Shape } from '../../store/built-in.ts';
-import { modelFor, type Models, modelsOf, QUANTITIES } from './models.ts';
+import type { BuiltInTypeShape } from '../../store/built-in.ts';
+import {
+  findClientModelName,
+  type KubernetesClientModels,
+  loadKubernetesClientModels,
+  QUANTITY_FIELD_NAMES,
+} from './models.ts';
 
 /** The shapes of built-in kinds, from the model classes of the client library. */
-export async function builtInShapes(types: readonly ResourceType[]): Promise<Map<ResourceType, Shape>> {
-  const models = await modelsOf();
-  const known = new Map<string, Shape>();
-  const shapes = new Map<ResourceType, Shape>();
+export async function loadBuiltInShapes(types: readonly ResourceType[]): Promise<Map<ResourceType, BuiltInTypeShape>> {
+  const models = await loadKubernetesClientModels();
+  const shapeCache = new Map<string, BuiltInTypeShape>();
+  const shapes = new Map<ResourceType, BuiltInTypeShape>();
   for (const type of types) {
-    const model = modelFor(type, models);
-    if (model !== undefined) shapes.set(type, structOf(model, models, known));
+    const model = findClientModelName(type, models);
+    if (model !== undefined) shapes.set(type, structShape(model, models, shapeCache));
   }
   return shapes;
 }
 
-function structOf(model: string, models: Models, known: Map<string, Shape>): Shape {
-  const found = known.get(model);
-  if (found !== undefined) return found;
-  const properties = new Map<string, Shape>();
-  const shape: Shape = { ...EMPTY, name: nameOf(model), types: ['object'], properties, zero: {} };
+function structShape(
+  model: string,
+  models: KubernetesClientModels,
+  shapeCache: Map<string, BuiltInTypeShape>,
+): BuiltInTypeShape {
+  const cached = shapeCache.get(model);
+  if (cached !== undefined) return cached;
+  const properties = new Map<string, BuiltInTypeShape>();
+  const shape: BuiltInTypeShape = { ...EMPTY, name: goTypeName(model), types: ['object'], properties, zeroValue: {} };
   // Known before its fields are: some types hold themselves.
-  known.set(model, shape);
+  shapeCache.set(model, shape);
   for (const { baseName, type, format } of models.get(model)?.getAttributeTypeMap() ?? []) {
-    const isAny = QUANTITIES.has(baseName) || FREE.has(baseName);
-    properties.set(baseName, isAny ? anyOf(type) : shapeOf(type, format, models, known));
+    const isAny = QUANTITY_FIELD_NAMES.has(baseName) || UNTYPED_FIELDS.has(baseName);
+    properties.set(baseName, isAny ? untypedShape(type) : fieldShape(type, format, models, shapeCache));
   }
   return shape;
 }
 
-function shapeOf(type: string, format: string, models: Models, known: Map<string, Shape>): Shape {
+function fieldShape(
+  type: string,
+  format: string,
+  models: KubernetesClientModels,
+  shapeCache: Map<string, BuiltInTypeShape>,
+): BuiltInTypeShape {
   const list = /^Array<(.*)>$/.exec(type)?.[1];
   if (list !== undefined) {
-    const items = shapeOf(list, format, models, known);
-    return { ...EMPTY, name: `[]${items.name}`, types: ['array'], items, zero: null };
+    const items = fieldShape(list, format, models, shapeCache);
+    return { ...EMPTY, name: `[]${items.name}`, types: ['array'], items, zeroValue: null };
   }
   const values = /^\{ \[key: string\]: (.*); \}$/.exec(type)?.[1];
-  if (values !== undefined) return mapOf(shapeOf(values, format, models, known));
+  if (values !== undefined) return mapShape(fieldShape(values, format, models, shapeCache));
   switch (type) {
     case 'string':
-      return format === 'byte' ? BYTES : { ...EMPTY, name: 'string', types: ['string'], zero: '' };
+      return format === 'byte' ? BYTES : { ...EMPTY, name: 'string', types: ['string'], zeroValue: '' };
     case 'boolean':
-      return { ...EMPTY, name: 'bool', types: ['boolean'], zero: false };
+      return { ...EMPTY, name: 'bool', types: ['boolean'], zeroValue: false };
     case 'number':
       return format.startsWith('int')
-        ? { ...EMPTY, name: format, types: ['integer'], zero: 0 }
-        : { ...EMPTY, name: 'float64', types: ['number'], zero: 0 };
+        ? { ...EMPTY, name: format, types: ['integer'], zeroValue: 0 }
+        : { ...EMPTY, name: 'float64', types: ['number'], zeroValue: 0 };
     default:
-      return models.has(type) && !OPEN.has(type) ? structOf(type, models, known) : ANY;
+      return models.has(type) && !UNTYPED_MODELS.has(type) ? structShape(type, models, shapeCache) : ANY;
   }
 }
 
-function mapOf(values: Shape): Shape {
-  return { ...EMPTY, name: `map[string]${values.name}`, types: ['object'], values, zero: null };
+function mapShape(values: BuiltInTypeShape): BuiltInTypeShape {
+  return { ...EMPTY, name: `map[string]${values.name}`, types: ['object'], values, zeroValue: null };
 }
 
 /** Quantities may be numbers; what else is in such a field is of no sort in particular. */
-function anyOf(type: string): Shape {
-  return type.startsWith('{') ? mapOf(ANY) : ANY;
+function untypedShape(type: string): BuiltInTypeShape {
+  return type.startsWith('{') ? mapShape(ANY) : ANY;
 }
 
 /** `V1PodSpec` is `v1.PodSpec`; the library sets the group before a name that more than one group has. */
-function nameOf(model: string): string {
+function goTypeName(model: string): string {
   const [, version = '', name = ''] = /^(?:[A-Z][a-z]+)?(V\d[a-z0-9]*)(.*)$/.exec(model) ?? [];
   return `${version.toLowerCase()}.${name}`;
 }
 
-const EMPTY: Shape = {
+const EMPTY: BuiltInTypeShape = {
   name: '',
   types: [],
   properties: new Map(),
   values: undefined,
   items: undefined,
-  preserves: false,
-  zero: null,
+  preservesUnknownFields: false,
+  zeroValue: null,
 };
-const ANY: Shape = { ...EMPTY, name: 'any', preserves: true };
-const BYTES: Shape = { ...EMPTY, name: '[]uint8', types: ['string'], zero: '' };
+const ANY: BuiltInTypeShape = { ...EMPTY, name: 'any', preservesUnknownFields: true };
+const BYTES: BuiltInTypeShape = { ...EMPTY, name: '[]uint8', types: ['string'], zeroValue: '' };
 /** Fields whose types read more than one sort of value. */
-const FREE = new Set(['fieldsV1', 'default', 'example']);
+const UNTYPED_FIELDS = new Set(['fieldsV1', 'default', 'example']);
 /** Schemas of CustomResourceDefinitions are looked at elsewhere. */
-const OPEN = new Set(['V1JSONSchemaProps', 'V1MicroTime', 'RawExtension']);
+const UNTYPED_MODELS = new Set(['V1JSONSchemaProps', 'V1MicroTime', 'RawExtension']);

@@ -1,89 +1,97 @@
 import type { ResourceType } from '../../../kube/object.ts';
-import { modelFor, type Models, modelsOf, QUANTITIES } from './models.ts';
 import {
-  IDENTITY,
-  METADATA,
-  refTo,
+  findClientModelName,
+  type KubernetesClientModels,
+  loadKubernetesClientModels,
+  QUANTITY_FIELD_NAMES,
+} from './models.ts';
+import {
+  TYPE_META_PROPERTIES,
+  OBJECT_META_SCHEMA,
+  openApiSchemaRef,
   SCALAR_SCHEMAS,
-  SCALARS,
-  type Schema,
-  type Schemas,
-  sharedName,
-  versionKind,
+  SCALAR_SCHEMA_NAMES,
+  type OpenApiSchema,
+  type OpenApiSchemasByName,
+  metaV1SchemaName,
+  groupVersionKindExtension,
 } from './openapi-schema.ts';
 
 /**
  * The schemas of these kinds, of their lists and of all that is in them, by name. They are made of the model classes of
  * the client library, which know names and types, but neither descriptions nor what is required.
  */
-export async function builtinSchemas(types: readonly ResourceType[]): Promise<Schemas> {
-  const models = await modelsOf();
-  const schemas: Schemas = {};
+export async function buildBuiltInOpenApiSchemas(types: readonly ResourceType[]): Promise<OpenApiSchemasByName> {
+  const models = await loadKubernetesClientModels();
+  const schemas: OpenApiSchemasByName = {};
   for (const type of types) {
-    const name = modelFor(type, models);
+    const name = findClientModelName(type, models);
     if (name === undefined) continue;
-    const schema = collect(name, models, schemas);
+    const schema = collectSchema(name, models, schemas);
     const description = DESCRIPTIONS[type.kind];
-    Object.assign(schema, description === undefined ? {} : { description }, versionKind(type));
-    Object.assign(schema['properties'] as Schema, IDENTITY, { metadata: METADATA });
-    Object.assign(collect(`${name}List`, models, schemas), versionKind(type, 'List'));
+    Object.assign(schema, description === undefined ? {} : { description }, groupVersionKindExtension(type));
+    Object.assign(schema['properties'] as OpenApiSchema, TYPE_META_PROPERTIES, { metadata: OBJECT_META_SCHEMA });
+    Object.assign(collectSchema(`${name}List`, models, schemas), groupVersionKindExtension(type, 'List'));
   }
   return schemas;
 }
 
 /** The metadata of an object and of a list. */
-export async function metaSchemas(): Promise<Schemas> {
-  const models = await modelsOf();
-  const schemas: Schemas = {};
-  for (const name of ['V1ObjectMeta', 'V1ListMeta']) collect(name, models, schemas);
+export async function buildMetadataOpenApiSchemas(): Promise<OpenApiSchemasByName> {
+  const models = await loadKubernetesClientModels();
+  const schemas: OpenApiSchemasByName = {};
+  for (const name of ['V1ObjectMeta', 'V1ListMeta']) collectSchema(name, models, schemas);
   return schemas;
 }
 
-function nameOf(model: string): string {
+function schemaNameOf(model: string): string {
   const [, group = '', version = '', name = ''] = /^([A-Z][a-z]+)?(V\d[a-z0-9]*)(.*)$/.exec(model) ?? [];
-  return sharedName(name) ?? ['io.k8s.api', group.toLowerCase(), version.toLowerCase(), name].filter(Boolean).join('.');
+  return (
+    metaV1SchemaName(name) ?? ['io.k8s.api', group.toLowerCase(), version.toLowerCase(), name].filter(Boolean).join('.')
+  );
 }
 
 /** Adds the schema of a model, and before it returns those of all that it refers to. */
-function collect(model: string, models: Models, schemas: Schemas): Schema {
-  const name = nameOf(model);
-  const known = schemas[name];
-  if (known !== undefined) return known;
-  const properties: Schema = {};
-  const schema: Schema = { type: 'object', properties };
+function collectSchema(model: string, models: KubernetesClientModels, schemas: OpenApiSchemasByName): OpenApiSchema {
+  const name = schemaNameOf(model);
+  const existing = schemas[name];
+  if (existing !== undefined) return existing;
+  const properties: OpenApiSchema = {};
+  const schema: OpenApiSchema = { type: 'object', properties };
   schemas[name] = schema;
-  const refer = (type: string): Schema => {
+  const modelRef = (type: string): OpenApiSchema => {
     if (!models.has(type)) return { type: 'object' };
-    collect(type, models, schemas);
-    return refTo(nameOf(type));
+    collectSchema(type, models, schemas);
+    return openApiSchemaRef(schemaNameOf(type));
   };
-  const scalar = (shape: keyof typeof SCALARS): Schema => {
-    schemas[SCALARS[shape]] ??= SCALAR_SCHEMAS[SCALARS[shape]] ?? {};
-    return refTo(SCALARS[shape]);
+  const scalarRef = (shape: keyof typeof SCALAR_SCHEMA_NAMES): OpenApiSchema => {
+    schemas[SCALAR_SCHEMA_NAMES[shape]] ??= SCALAR_SCHEMAS[SCALAR_SCHEMA_NAMES[shape]] ?? {};
+    return openApiSchemaRef(SCALAR_SCHEMA_NAMES[shape]);
   };
   for (const { baseName, type, format } of models.get(model)?.getAttributeTypeMap() ?? []) {
-    const text = (): Schema => (QUANTITIES.has(baseName) ? scalar('Quantity') : { type: 'string' });
+    const stringSchema = (): OpenApiSchema =>
+      QUANTITY_FIELD_NAMES.has(baseName) ? scalarRef('Quantity') : { type: 'string' };
     properties[baseName] =
-      baseName === 'fieldsV1' ? scalar('FieldsV1') : schemaFor(type, format, { refer, scalar, text });
+      baseName === 'fieldsV1' ? scalarRef('FieldsV1') : schemaFor(type, format, { modelRef, scalarRef, stringSchema });
   }
   return schema;
 }
 
-interface Makers {
-  readonly refer: (type: string) => Schema;
-  readonly scalar: (shape: keyof typeof SCALARS) => Schema;
-  readonly text: () => Schema;
+interface SchemaFactories {
+  readonly modelRef: (type: string) => OpenApiSchema;
+  readonly scalarRef: (shape: keyof typeof SCALAR_SCHEMA_NAMES) => OpenApiSchema;
+  readonly stringSchema: () => OpenApiSchema;
 }
 
 /** The schema of a type as the library writes it. */
-function schemaFor(type: string, format: string, make: Makers): Schema {
+function schemaFor(type: string, format: string, factories: SchemaFactories): OpenApiSchema {
   const list = /^Array<(.*)>$/.exec(type)?.[1];
-  if (list !== undefined) return { type: 'array', items: schemaFor(list, format, make) };
+  if (list !== undefined) return { type: 'array', items: schemaFor(list, format, factories) };
   const values = /^\{ \[key: string\]: (.*); \}$/.exec(type)?.[1];
-  if (values !== undefined) return { type: 'object', additionalProperties: schemaFor(values, format, make) };
+  if (values !== undefined) return { type: 'object', additionalProperties: schemaFor(values, format, factories) };
   switch (type) {
     case 'string':
-      return format === '' ? make.text() : { type, format };
+      return format === '' ? factories.stringSchema() : { type, format };
     case 'boolean':
       return { type };
     case 'number':
@@ -92,9 +100,9 @@ function schemaFor(type: string, format: string, make: Makers): Schema {
     case 'V1MicroTime':
       return { type: 'string', format: 'date-time' };
     case 'IntOrString':
-      return make.scalar('IntOrString');
+      return factories.scalarRef('IntOrString');
     default:
-      return make.refer(type);
+      return factories.modelRef(type);
   }
 }
 

@@ -1,73 +1,84 @@
 import { createHash } from 'node:crypto';
-import type { Served } from '../../store/registry.ts';
-import { groupsOf, inVersion, versionsOf, withCoreEvents } from '../groups.ts';
-import { builtinSchemas } from './openapi-builtin.ts';
-import { customSchemas } from './openapi-custom.ts';
-import { pathsFor } from './openapi-paths.ts';
+import type { ServedResourceType } from '../../store/registry.ts';
+import { listApiGroups, filterByGroupVersion, listGroupVersions, withCoreEvents } from '../groups.ts';
+import { buildBuiltInOpenApiSchemas } from './openapi-builtin.ts';
+import { buildCrdOpenApiSchemas } from './openapi-custom.ts';
+import { buildOpenApiPaths } from './openapi-paths.ts';
 
-const ROOT = '/openapi/v3';
+const OPENAPI_V3_PATH = '/openapi/v3';
 
 /**
  * The OpenAPI documents: at `/openapi/v3` which there are, below it one for each group and version. They say what
  * kubectl asks of them: the fields of every kind, and which parameters a verb understands. Undefined for other paths.
  */
-export async function openapiFor(path: string, served: readonly Served[]): Promise<object | undefined> {
-  if (path !== ROOT && !path.startsWith(`${ROOT}/`)) return undefined;
+export async function getOpenApiDocument(
+  path: string,
+  served: readonly ServedResourceType[],
+): Promise<object | undefined> {
+  if (path !== OPENAPI_V3_PATH && !path.startsWith(`${OPENAPI_V3_PATH}/`)) return undefined;
   const types = withCoreEvents(served);
-  return path === ROOT ? indexOf(types) : documentAt(path.slice(ROOT.length + 1), types);
+  return path === OPENAPI_V3_PATH ? buildIndex(types) : documentAt(path.slice(OPENAPI_V3_PATH.length + 1), types);
 }
 
 /** Where the document of each group and version is. The address changes with the content: clients keep what they read. */
-async function indexOf(types: readonly Served[]): Promise<object> {
+async function buildIndex(types: readonly ServedResourceType[]): Promise<object> {
   const paths: Record<string, object> = {};
-  for (const group of ['', ...groupsOf(types)]) {
-    for (const version of versionsOf(types, group)) {
-      const { hash } = await documentFor(group, version, inVersion(types, group, version));
+  for (const group of ['', ...listApiGroups(types)]) {
+    for (const version of listGroupVersions(types, group)) {
+      const { hash } = await documentFor(group, version, filterByGroupVersion(types, group, version));
       const path = group === '' ? `api/${version}` : `apis/${group}/${version}`;
-      paths[path] = { serverRelativeURL: `${ROOT}/${path}?hash=${hash}` };
+      paths[path] = { serverRelativeURL: `${OPENAPI_V3_PATH}/${path}?hash=${hash}` };
     }
   }
   return { paths };
 }
 
-async function documentAt(path: string, types: readonly Served[]): Promise<object | undefined> {
-  const [, core, group = '', named] = /^(?:api\/([^/]+)|apis\/([^/]+)\/([^/]+))$/.exec(path) ?? [];
-  const version = core ?? named;
+async function documentAt(path: string, types: readonly ServedResourceType[]): Promise<object | undefined> {
+  const [, coreVersion, group = '', groupVersion] = /^(?:api\/([^/]+)|apis\/([^/]+)\/([^/]+))$/.exec(path) ?? [];
+  const version = coreVersion ?? groupVersion;
   if (version === undefined) return undefined;
-  const found = inVersion(types, group, version);
-  return found.length === 0 ? undefined : (await documentFor(group, version, found)).body;
+  const groupTypes = filterByGroupVersion(types, group, version);
+  return groupTypes.length === 0 ? undefined : (await documentFor(group, version, groupTypes)).body;
 }
 
-interface Document {
-  readonly of: readonly Served[];
+interface CachedDocument {
+  readonly types: readonly ServedResourceType[];
   readonly body: object;
   readonly hash: string;
 }
 
 // One for each address; a definition that changes makes a new one.
-const DOCUMENTS = new Map<string, Document>();
+const DOCUMENT_CACHE = new Map<string, CachedDocument>();
 
-async function documentFor(group: string, version: string, found: readonly Served[]): Promise<Document> {
+async function documentFor(
+  group: string,
+  version: string,
+  groupTypes: readonly ServedResourceType[],
+): Promise<CachedDocument> {
   const key = `${group}/${version}`;
-  const known = DOCUMENTS.get(key);
-  if (known?.of.length === found.length && found.every((served, i) => isSame(served, known.of[i]))) return known;
-  const custom = found.filter((served) => served.custom);
+  const cached = DOCUMENT_CACHE.get(key);
+  if (
+    cached?.types.length === groupTypes.length &&
+    groupTypes.every((served, i) => isSameServedType(served, cached.types[i]))
+  )
+    return cached;
+  const custom = groupTypes.filter((served) => served.custom);
   const schemas = {
-    ...(await builtinSchemas(found.filter((served) => !served.custom).map(({ type }) => type))),
-    ...(custom.length === 0 ? {} : await customSchemas(custom)),
+    ...(await buildBuiltInOpenApiSchemas(groupTypes.filter((served) => !served.custom).map(({ type }) => type))),
+    ...(custom.length === 0 ? {} : await buildCrdOpenApiSchemas(custom)),
   };
   const body = {
     openapi: '3.0.0',
     info: { title: 'Sandbox', version: '1.36' },
-    paths: Object.assign({}, ...found.map(pathsFor)) as object,
+    paths: Object.assign({}, ...groupTypes.map(buildOpenApiPaths)) as object,
     components: { schemas },
   };
   const hash = createHash('sha256').update(JSON.stringify(body)).digest('hex').toUpperCase();
-  const document = { of: found, body, hash };
-  DOCUMENTS.set(key, document);
+  const document = { types: groupTypes, body, hash };
+  DOCUMENT_CACHE.set(key, document);
   return document;
 }
 
-function isSame(a: Served, b: Served | undefined): boolean {
+function isSameServedType(a: ServedResourceType, b: ServedResourceType | undefined): boolean {
   return a.type === b?.type && a.definition === b.definition;
 }

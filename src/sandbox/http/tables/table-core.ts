@@ -1,60 +1,88 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { isRecord, type JsonObject, recordAt, recordsAt } from '../../json.ts';
-import { eventAsCore } from '../events.ts';
-import { ageOf } from './duration.ts';
-import { AGE, age, column, count, labelText, NAME, NONE, type Printers, strings, text, wide } from './table-printer.ts';
+import { toCoreV1Event } from '../events.ts';
+import { formatTimestampAge } from './duration.ts';
+import {
+  AGE_COLUMN,
+  formatObjectAge,
+  tableColumn,
+  numberOrZero,
+  formatLabelsCell,
+  NAME_COLUMN,
+  NONE_CELL,
+  type TablePrintersByKind,
+  stringArrayOrEmpty,
+  stringOrEmpty,
+  wideTableColumn,
+} from './table-printer.ts';
 
-export const CORE_PRINTERS: Printers = {
+export const CORE_PRINTERS: TablePrintersByKind = {
   Namespace: {
-    columns: [NAME, column('Status'), AGE],
-    cells: (object, now) => [object.metadata.name, text(recordAt(object, 'status')['phase']), age(object, now)],
+    columns: [NAME_COLUMN, tableColumn('Status'), AGE_COLUMN],
+    cells: (object, now) => [
+      object.metadata.name,
+      stringOrEmpty(recordAt(object, 'status')['phase']),
+      formatObjectAge(object, now),
+    ],
   },
   Secret: {
-    columns: [NAME, column('Type'), column('Data'), AGE],
-    cells: (object, now) => [object.metadata.name, text(object['type']), sizeOf(object['data']), age(object, now)],
+    columns: [NAME_COLUMN, tableColumn('Type'), tableColumn('Data'), AGE_COLUMN],
+    cells: (object, now) => [
+      object.metadata.name,
+      stringOrEmpty(object['type']),
+      countKeys(object['data']),
+      formatObjectAge(object, now),
+    ],
   },
   ConfigMap: {
-    columns: [NAME, column('Data'), AGE],
+    columns: [NAME_COLUMN, tableColumn('Data'), AGE_COLUMN],
     cells: (object, now) => {
-      const size = sizeOf(object['data']) + sizeOf(object['binaryData']);
-      return [object.metadata.name, size, age(object, now)];
+      const size = countKeys(object['data']) + countKeys(object['binaryData']);
+      return [object.metadata.name, size, formatObjectAge(object, now)];
     },
   },
-  ServiceAccount: { columns: [NAME, AGE], cells: (object, now) => [object.metadata.name, age(object, now)] },
+  ServiceAccount: {
+    columns: [NAME_COLUMN, AGE_COLUMN],
+    cells: (object, now) => [object.metadata.name, formatObjectAge(object, now)],
+  },
   Lease: {
-    columns: [NAME, column('Holder'), AGE],
-    cells: (object, now) => [object.metadata.name, text(recordAt(object, 'spec')['holderIdentity']), age(object, now)],
+    columns: [NAME_COLUMN, tableColumn('Holder'), AGE_COLUMN],
+    cells: (object, now) => [
+      object.metadata.name,
+      stringOrEmpty(recordAt(object, 'spec')['holderIdentity']),
+      formatObjectAge(object, now),
+    ],
   },
   Service: {
     columns: [
-      NAME,
-      column('Type'),
-      column('Cluster-IP'),
-      column('External-IP'),
-      column('Port(s)'),
-      AGE,
-      wide('Selector'),
+      NAME_COLUMN,
+      tableColumn('Type'),
+      tableColumn('Cluster-IP'),
+      tableColumn('External-IP'),
+      tableColumn('Port(s)'),
+      AGE_COLUMN,
+      wideTableColumn('Selector'),
     ],
     cells: serviceCells,
   },
   Event: {
     columns: [
-      column('Last Seen'),
-      column('Type'),
-      column('Reason'),
-      column('Object'),
-      wide('Subobject'),
-      wide('Source'),
-      column('Message'),
-      wide('First Seen'),
-      wide('Count'),
-      { ...NAME, priority: 1 },
+      tableColumn('Last Seen'),
+      tableColumn('Type'),
+      tableColumn('Reason'),
+      tableColumn('Object'),
+      wideTableColumn('Subobject'),
+      wideTableColumn('Source'),
+      tableColumn('Message'),
+      wideTableColumn('First Seen'),
+      wideTableColumn('Count'),
+      { ...NAME_COLUMN, priority: 1 },
     ],
     cells: eventCells,
   },
 };
 
-function sizeOf(map: unknown): number {
+function countKeys(map: unknown): number {
   return isRecord(map) ? Object.keys(map).length : 0;
 }
 
@@ -62,28 +90,33 @@ function serviceCells(object: KubeObject, now: number): unknown[] {
   const spec = recordAt(object, 'spec');
   return [
     object.metadata.name,
-    text(spec['type']),
-    strings(spec['clusterIPs'])[0] ?? NONE,
+    stringOrEmpty(spec['type']),
+    stringArrayOrEmpty(spec['clusterIPs'])[0] ?? NONE_CELL,
     externalAddress(object),
-    recordsAt(spec, 'ports').map(portText).join() || NONE,
-    age(object, now),
-    labelText(spec['selector']),
+    recordsAt(spec, 'ports').map(portText).join() || NONE_CELL,
+    formatObjectAge(object, now),
+    formatLabelsCell(spec['selector']),
   ];
 }
 
 function externalAddress(service: KubeObject): string {
   const spec = recordAt(service, 'spec');
-  const given = strings(spec['externalIPs']);
+  const externalIps = stringArrayOrEmpty(spec['externalIPs']);
   switch (spec['type']) {
     case 'ClusterIP':
     case 'NodePort':
-      return given.join() || NONE;
+      return externalIps.join() || NONE_CELL;
     case 'ExternalName':
-      return text(spec['externalName']);
+      return stringOrEmpty(spec['externalName']);
     case 'LoadBalancer': {
       const ingress = recordsAt(service, 'status', 'loadBalancer', 'ingress');
-      const balanced = ingress.map((entry) => text(entry['ip']) || text(entry['hostname']));
-      return [...new Set(balanced.filter((address) => address !== ''))].sort().concat(given).join() || '<pending>';
+      const loadBalancerAddresses = ingress.map(
+        (entry) => stringOrEmpty(entry['ip']) || stringOrEmpty(entry['hostname']),
+      );
+      return (
+        [...new Set(loadBalancerAddresses.filter((address) => address !== ''))].sort().concat(externalIps).join() ||
+        '<pending>'
+      );
     }
     default:
       return '<unknown>';
@@ -91,30 +124,31 @@ function externalAddress(service: KubeObject): string {
 }
 
 function portText({ port, nodePort, protocol }: JsonObject): string {
-  return `${count(port)}${count(nodePort) > 0 ? `:${count(nodePort)}` : ''}/${text(protocol)}`;
+  return `${numberOrZero(port)}${numberOrZero(nodePort) > 0 ? `:${numberOrZero(nodePort)}` : ''}/${stringOrEmpty(protocol)}`;
 }
 
 function eventCells(object: KubeObject, now: number): unknown[] {
-  const event = 'involvedObject' in object ? object : eventAsCore(object);
-  const first = ageOf(event['firstTimestamp'] ?? event['eventTime'], now);
-  const { count: repeated, lastObservedTime } = recordAt(event, 'series');
+  const event = 'involvedObject' in object ? object : toCoreV1Event(object);
+  const firstSeen = formatTimestampAge(event['firstTimestamp'] ?? event['eventTime'], now);
+  const { count: seriesCount, lastObservedTime } = recordAt(event, 'series');
   const isSeries = isRecord(event['series']);
-  const last = (event['lastTimestamp'] ?? null) === null ? first : ageOf(event['lastTimestamp'], now);
+  const lastSeen =
+    (event['lastTimestamp'] ?? null) === null ? firstSeen : formatTimestampAge(event['lastTimestamp'], now);
   const { kind, name, fieldPath } = recordAt(event, 'involvedObject');
   const source = recordAt(event, 'source');
   return [
-    isSeries ? ageOf(lastObservedTime, now) : last,
-    text(event['type']),
-    text(event['reason']),
-    [text(kind).toLowerCase(), text(name)].filter((part) => part !== '').join('/'),
-    text(fieldPath),
+    isSeries ? formatTimestampAge(lastObservedTime, now) : lastSeen,
+    stringOrEmpty(event['type']),
+    stringOrEmpty(event['reason']),
+    [stringOrEmpty(kind).toLowerCase(), stringOrEmpty(name)].filter((part) => part !== '').join('/'),
+    stringOrEmpty(fieldPath),
     sourceText(
-      text(source['component']) || text(event['reportingComponent']),
-      text(source['host']) || text(event['reportingInstance']),
+      stringOrEmpty(source['component']) || stringOrEmpty(event['reportingComponent']),
+      stringOrEmpty(source['host']) || stringOrEmpty(event['reportingInstance']),
     ),
-    text(event['message']).trim(),
-    first,
-    isSeries ? count(repeated) : count(event['count']) || 1,
+    stringOrEmpty(event['message']).trim(),
+    firstSeen,
+    isSeries ? numberOrZero(seriesCount) : numberOrZero(event['count']) || 1,
     event.metadata.name,
   ];
 }

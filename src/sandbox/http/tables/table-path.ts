@@ -6,8 +6,8 @@ type Step = (value: unknown) => unknown[];
  * Reads the first value at a path of a printer column: `.a.b`, `['a']`, `[0]`, `[-1]`, `[*]` and
  * `[?(@.type=="Ready")]`. A path that asks for more than that finds nothing.
  */
-export function pathReader(path: string): (object: object) => unknown {
-  const steps = stepsOf(path);
+export function compileJsonPath(path: string): (object: object) => unknown {
+  const steps = parseSteps(path);
   if (steps === undefined) return () => undefined;
   return (object) => steps.reduce<unknown[]>((found, step) => found.flatMap(step), [object])[0];
 }
@@ -15,14 +15,14 @@ export function pathReader(path: string): (object: object) => unknown {
 const FIELD = /^\.?((?:[^.[\\]|\\.)+)/;
 const QUOTED = /^\[(?:'([^']*)'|"([^"]*)")\]/;
 const INDEX = /^\[(-?\d+)\]/;
-const ANY = /^(?:\[\*\]|\.\*)/;
+const WILDCARD = /^(?:\[\*\]|\.\*)/;
 const FILTER = /^\[\?\(\s*@((?:[^()'"=!<>\s]|\\.)+)\s*(?:(==|!=|<=|>=|<|>)\s*("[^"]*"|'[^']*'|[^\s()]+)\s*)?\)\]/;
 
-function stepsOf(path: string): Step[] | undefined {
+function parseSteps(path: string): Step[] | undefined {
   const steps: Step[] = [];
   let rest = path;
   while (rest !== '') {
-    const [length, step] = stepAt(rest) ?? [];
+    const [length, step] = parseNextStep(rest) ?? [];
     if (length === undefined || step === undefined) return undefined;
     steps.push(step);
     rest = rest.slice(length);
@@ -30,14 +30,14 @@ function stepsOf(path: string): Step[] | undefined {
   return steps;
 }
 
-function stepAt(path: string): [number, Step] | undefined {
-  const any = ANY.exec(path);
-  if (any !== null) return [any[0].length, childrenOf];
+function parseNextStep(path: string): [number, Step] | undefined {
+  const wildcard = WILDCARD.exec(path);
+  if (wildcard !== null) return [wildcard[0].length, childrenOf];
   const filter = FILTER.exec(path);
   if (filter !== null) return [filter[0].length, filterStep(filter[1] ?? '', filter[2], filter[3])];
   const index = INDEX.exec(path);
   if (index !== null)
-    return [index[0].length, (value) => (Array.isArray(value) ? present(value.at(Number(index[1]))) : [])];
+    return [index[0].length, (value) => (Array.isArray(value) ? toMatches(value.at(Number(index[1]))) : [])];
   const quoted = QUOTED.exec(path);
   if (quoted !== null) return [quoted[0].length, fieldStep(quoted[1] ?? quoted[2] ?? '')];
   const field = FIELD.exec(path);
@@ -46,10 +46,10 @@ function stepAt(path: string): [number, Step] | undefined {
 }
 
 function fieldStep(name: string): Step {
-  return (value) => (isRecord(value) ? present(value[name]) : []);
+  return (value) => (isRecord(value) ? toMatches(value[name]) : []);
 }
 
-function present(value: unknown): unknown[] {
+function toMatches(value: unknown): unknown[] {
   return value === undefined ? [] : [value];
 }
 
@@ -63,27 +63,27 @@ function childrenOf(value: unknown): unknown[] {
 }
 
 function filterStep(path: string, operator: string | undefined, literal = ''): Step {
-  const read = pathReader(path);
-  const wanted = literalOf(literal);
-  const holds = (item: unknown): boolean => {
+  const read = compileJsonPath(path);
+  const expected = parseLiteral(literal);
+  const matchesFilter = (item: unknown): boolean => {
     if (!isRecord(item)) return false;
     const value = read(item);
-    return value !== undefined && (operator === undefined || compare(value, operator, wanted));
+    return value !== undefined && (operator === undefined || compare(value, operator, expected));
   };
-  return (value) => childrenOf(value).filter(holds);
+  return (value) => childrenOf(value).filter(matchesFilter);
 }
 
-function literalOf(text: string): unknown {
+function parseLiteral(text: string): unknown {
   if (text === 'true' || text === 'false') return text === 'true';
   const quoted = /^(["'])(.*)\1$/.exec(text);
   return quoted === null ? Number(text) : quoted[2];
 }
 
-function compare(value: unknown, operator: string, wanted: unknown): boolean {
-  if (operator === '!=') return value !== wanted;
-  if (operator === '==') return value === wanted;
-  if (typeof value !== typeof wanted || (typeof value !== 'number' && typeof value !== 'string')) return false;
-  const other = wanted as typeof value;
+function compare(value: unknown, operator: string, expected: unknown): boolean {
+  if (operator === '!=') return value !== expected;
+  if (operator === '==') return value === expected;
+  if (typeof value !== typeof expected || (typeof value !== 'number' && typeof value !== 'string')) return false;
+  const other = expected as typeof value;
   if (operator === '<') return value < other;
   if (operator === '<=') return value <= other;
   return operator === '>' ? value > other : value >= other;

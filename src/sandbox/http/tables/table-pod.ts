@@ -1,19 +1,29 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { isRecord, type JsonObject, recordAt, recordsAt } from '../../json.ts';
-import { ageOf } from './duration.ts';
-import { AGE, age, column, count, NAME, NONE, type Printer, text, wide } from './table-printer.ts';
+import { formatTimestampAge } from './duration.ts';
+import {
+  AGE_COLUMN,
+  formatObjectAge,
+  tableColumn,
+  numberOrZero,
+  NAME_COLUMN,
+  NONE_CELL,
+  type TablePrinter,
+  stringOrEmpty,
+  wideTableColumn,
+} from './table-printer.ts';
 
-export const POD_PRINTER: Printer = {
+export const POD_PRINTER: TablePrinter = {
   columns: [
-    NAME,
-    column('Ready'),
-    column('Status'),
-    column('Restarts'),
-    AGE,
-    wide('IP'),
-    wide('Node'),
-    wide('Nominated Node'),
-    wide('Readiness Gates'),
+    NAME_COLUMN,
+    tableColumn('Ready'),
+    tableColumn('Status'),
+    tableColumn('Restarts'),
+    AGE_COLUMN,
+    wideTableColumn('IP'),
+    wideTableColumn('Node'),
+    wideTableColumn('Nominated Node'),
+    wideTableColumn('Readiness Gates'),
   ],
   cells: podCells,
   conditions: podConditions,
@@ -22,24 +32,24 @@ export const POD_PRINTER: Printer = {
 function podCells(pod: KubeObject, now: number): unknown[] {
   const spec = recordAt(pod, 'spec');
   const status = recordAt(pod, 'status');
-  const look = lookAt(pod);
+  const summary = summarizePod(pod);
   const sidecars = recordsAt(spec, 'initContainers').filter(isSidecar).length;
   return [
     pod.metadata.name,
-    `${look.ready}/${recordsAt(spec, 'containers').length + sidecars}`,
-    look.reason,
-    look.restarts > 0 && look.lastRestart !== ''
-      ? `${look.restarts} (${ageOf(look.lastRestart, now)} ago)`
-      : `${look.restarts}`,
-    age(pod, now),
-    text(recordsAt(status, 'podIPs')[0]?.['ip']) || NONE,
-    text(spec['nodeName']) || NONE,
-    text(status['nominatedNodeName']) || NONE,
+    `${summary.ready}/${recordsAt(spec, 'containers').length + sidecars}`,
+    summary.reason,
+    summary.restarts > 0 && summary.lastRestart !== ''
+      ? `${summary.restarts} (${formatTimestampAge(summary.lastRestart, now)} ago)`
+      : `${summary.restarts}`,
+    formatObjectAge(pod, now),
+    stringOrEmpty(recordsAt(status, 'podIPs')[0]?.['ip']) || NONE_CELL,
+    stringOrEmpty(spec['nodeName']) || NONE_CELL,
+    stringOrEmpty(status['nominatedNodeName']) || NONE_CELL,
     gatesText(pod),
   ];
 }
 
-interface Look {
+interface PodSummary {
   readonly reason: string;
   readonly ready: number;
   readonly restarts: number;
@@ -47,82 +57,84 @@ interface Look {
   readonly lastRestart: string;
 }
 
-const NOTHING: Look = { reason: '', ready: 0, restarts: 0, lastRestart: '' };
+const EMPTY_SUMMARY: PodSummary = { reason: '', ready: 0, restarts: 0, lastRestart: '' };
 
 /** One word for how the Pod does: of the init container that is not through, else of the first container in trouble. */
-function lookAt(pod: KubeObject): Look {
+function summarizePod(pod: KubeObject): PodSummary {
   const status = recordAt(pod, 'status');
-  const gated = conditionsOf(pod).some(({ type, reason }) => type === 'PodScheduled' && reason === 'SchedulingGated');
-  const first = gated ? 'SchedulingGated' : text(status['reason']) || text(status['phase']);
-  const init = lookAtInit(pod);
-  const isThrough = init.reason === '' || hasCondition(pod, 'Initialized');
-  const look = isThrough ? lookAtContainers(pod, init) : init;
-  const reason = look.reason || first;
-  if (pod.metadata.deletionTimestamp === undefined) return { ...look, reason };
-  if (status['reason'] === 'NodeLost') return { ...look, reason: 'Unknown' };
-  return hasEnded(pod) ? { ...look, reason } : { ...look, reason: 'Terminating' };
+  const isGated = conditionsOf(pod).some(({ type, reason }) => type === 'PodScheduled' && reason === 'SchedulingGated');
+  const fallbackReason = isGated
+    ? 'SchedulingGated'
+    : stringOrEmpty(status['reason']) || stringOrEmpty(status['phase']);
+  const init = summarizeInitContainers(pod);
+  const isInitialized = init.reason === '' || hasCondition(pod, 'Initialized');
+  const summary = isInitialized ? summarizeContainers(pod, init) : init;
+  const reason = summary.reason || fallbackReason;
+  if (pod.metadata.deletionTimestamp === undefined) return { ...summary, reason };
+  if (status['reason'] === 'NodeLost') return { ...summary, reason: 'Unknown' };
+  return isTerminalPhase(pod) ? { ...summary, reason } : { ...summary, reason: 'Terminating' };
 }
 
-interface InitLook extends Look {
+interface InitContainerSummary extends PodSummary {
   /** Of the sidecars alone: what the others did no longer counts once they are through. */
-  readonly sidecars: Pick<Look, 'restarts' | 'lastRestart'>;
+  readonly sidecars: Pick<PodSummary, 'restarts' | 'lastRestart'>;
 }
 
-function lookAtInit(pod: KubeObject): InitLook {
+function summarizeInitContainers(pod: KubeObject): InitContainerSummary {
   const specs = new Map(recordsAt(pod, 'spec', 'initContainers').map((spec) => [spec['name'], spec]));
-  let look = NOTHING;
-  let sidecars = NOTHING;
+  let summary = EMPTY_SUMMARY;
+  let sidecars = EMPTY_SUMMARY;
   for (const [i, container] of recordsAt(pod, 'status', 'initContainerStatuses').entries()) {
-    look = restarted(look, container);
+    summary = addRestarts(summary, container);
     const { terminated, waiting } = recordAt(container, 'state');
     const sidecar = isSidecar(specs.get(container['name']));
-    if (sidecar) sidecars = restarted(sidecars, container);
-    if (isRecord(terminated) && count(terminated['exitCode']) === 0) continue;
+    if (sidecar) sidecars = addRestarts(sidecars, container);
+    if (isRecord(terminated) && numberOrZero(terminated['exitCode']) === 0) continue;
     if (sidecar && container['started'] === true) {
-      if (container['ready'] === true) look = { ...look, ready: look.ready + 1 };
+      if (container['ready'] === true) summary = { ...summary, ready: summary.ready + 1 };
       continue;
     }
-    return { ...look, reason: `Init:${initReason(terminated, waiting) ?? `${i}/${specs.size}`}`, sidecars };
+    return { ...summary, reason: `Init:${initReason(terminated, waiting) ?? `${i}/${specs.size}`}`, sidecars };
   }
-  return { ...look, sidecars };
+  return { ...summary, sidecars };
 }
 
 function initReason(terminated: unknown, waiting: unknown): string | undefined {
-  if (isRecord(terminated)) return text(terminated['reason']) || exitText(terminated);
-  const reason = text(recordAt(waiting)['reason']);
+  if (isRecord(terminated)) return stringOrEmpty(terminated['reason']) || exitText(terminated);
+  const reason = stringOrEmpty(recordAt(waiting)['reason']);
   return reason === '' || reason === 'PodInitializing' ? undefined : reason;
 }
 
-function lookAtContainers(pod: KubeObject, init: InitLook): Look {
-  let look: Look = { ...init.sidecars, reason: init.reason, ready: init.ready };
+function summarizeContainers(pod: KubeObject, init: InitContainerSummary): PodSummary {
+  let summary: PodSummary = { ...init.sidecars, reason: init.reason, ready: init.ready };
   let isRunning = false;
   // From the last: the word of the first container stays.
   for (const container of [...recordsAt(pod, 'status', 'containerStatuses')].reverse()) {
-    look = restarted(look, container);
+    summary = addRestarts(summary, container);
     const { terminated, waiting, running } = recordAt(container, 'state');
-    const ended = isRecord(terminated) ? text(terminated['reason']) || exitText(terminated) : '';
-    const reason = text(recordAt(waiting)['reason']) || ended;
-    if (reason !== '') look = { ...look, reason };
+    const terminationReason = isRecord(terminated) ? stringOrEmpty(terminated['reason']) || exitText(terminated) : '';
+    const reason = stringOrEmpty(recordAt(waiting)['reason']) || terminationReason;
+    if (reason !== '') summary = { ...summary, reason };
     else if (container['ready'] === true && isRecord(running)) {
       isRunning = true;
-      look = { ...look, ready: look.ready + 1 };
+      summary = { ...summary, ready: summary.ready + 1 };
     }
   }
-  if (look.reason !== 'Completed' || !isRunning) return look;
-  return { ...look, reason: hasCondition(pod, 'Ready') ? 'Running' : 'NotReady' };
+  if (summary.reason !== 'Completed' || !isRunning) return summary;
+  return { ...summary, reason: hasCondition(pod, 'Ready') ? 'Running' : 'NotReady' };
 }
 
-function restarted(look: Look, container: JsonObject): Look {
-  const ended = text(recordAt(container, 'lastState', 'terminated')['finishedAt']);
+function addRestarts(summary: PodSummary, container: JsonObject): PodSummary {
+  const finishedAt = stringOrEmpty(recordAt(container, 'lastState', 'terminated')['finishedAt']);
   return {
-    ...look,
-    restarts: look.restarts + count(container['restartCount']),
-    lastRestart: ended > look.lastRestart ? ended : look.lastRestart,
+    ...summary,
+    restarts: summary.restarts + numberOrZero(container['restartCount']),
+    lastRestart: finishedAt > summary.lastRestart ? finishedAt : summary.lastRestart,
   };
 }
 
 function exitText({ signal, exitCode }: JsonObject): string {
-  return count(signal) === 0 ? `ExitCode:${count(exitCode)}` : `Signal:${count(signal)}`;
+  return numberOrZero(signal) === 0 ? `ExitCode:${numberOrZero(exitCode)}` : `Signal:${numberOrZero(signal)}`;
 }
 
 function isSidecar(container: JsonObject | undefined): boolean {
@@ -133,17 +145,17 @@ function conditionsOf(pod: KubeObject): readonly JsonObject[] {
   return recordsAt(pod, 'status', 'conditions');
 }
 
-function hasCondition(pod: KubeObject, wanted: unknown): boolean {
-  return conditionsOf(pod).some(({ type, status }) => type === wanted && status === 'True');
+function hasCondition(pod: KubeObject, expectedType: unknown): boolean {
+  return conditionsOf(pod).some(({ type, status }) => type === expectedType && status === 'True');
 }
 
 function gatesText(pod: KubeObject): string {
   const gates = recordsAt(pod, 'spec', 'readinessGates');
-  if (gates.length === 0) return NONE;
+  if (gates.length === 0) return NONE_CELL;
   return `${gates.filter(({ conditionType }) => hasCondition(pod, conditionType)).length}/${gates.length}`;
 }
 
-function hasEnded(pod: KubeObject): boolean {
+function isTerminalPhase(pod: KubeObject): boolean {
   return podConditions(pod).length > 0;
 }
 
@@ -151,10 +163,10 @@ function hasEnded(pod: KubeObject): boolean {
 function podConditions(pod: KubeObject): object[] {
   const phase = recordAt(pod, 'status')['phase'];
   if (phase !== 'Succeeded' && phase !== 'Failed') return [];
-  return [{ type: 'Completed', status: 'True', reason: phase, message: MESSAGES[phase] }];
+  return [{ type: 'Completed', status: 'True', reason: phase, message: COMPLETION_MESSAGES[phase] }];
 }
 
-const MESSAGES = {
+const COMPLETION_MESSAGES = {
   Succeeded: 'The pod has completed successfully.',
   Failed: 'The pod failed.',
 };

@@ -1,18 +1,18 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { isRecord } from '../../json.ts';
-import { ageOf } from './duration.ts';
+import { formatTimestampAge } from './duration.ts';
 
 /** How the objects of one type become rows. */
-export interface Printer {
-  readonly columns: readonly Column[];
+export interface TablePrinter {
+  readonly columns: readonly TableColumn[];
   readonly cells: (object: KubeObject, now: number) => unknown[];
   /** What a client may want to know of a whole row, such as that a Pod has ended. */
   readonly conditions?: (object: KubeObject) => object[];
 }
 
-export type Printers = Readonly<Record<string, Printer>>;
+export type TablePrintersByKind = Readonly<Record<string, TablePrinter>>;
 
-export interface Column {
+export interface TableColumn {
   readonly name: string;
   readonly type: string;
   readonly format: string;
@@ -21,36 +21,36 @@ export interface Column {
   readonly priority: number;
 }
 
-export function column(name: string, type = 'string'): Column {
+export function tableColumn(name: string, type = 'string'): TableColumn {
   return { name, type, format: '', description: '', priority: 0 };
 }
 
-export function wide(name: string): Column {
-  return { ...column(name), priority: 1 };
+export function wideTableColumn(name: string): TableColumn {
+  return { ...tableColumn(name), priority: 1 };
 }
 
-export const NAME: Column = { ...column('Name'), format: 'name' };
-export const AGE = column('Age');
-export const NONE = '<none>';
+export const NAME_COLUMN: TableColumn = { ...tableColumn('Name'), format: 'name' };
+export const AGE_COLUMN = tableColumn('Age');
+export const NONE_CELL = '<none>';
 
-export function age({ metadata }: KubeObject, now: number): string {
-  return ageOf(metadata.creationTimestamp, now);
+export function formatObjectAge({ metadata }: KubeObject, now: number): string {
+  return formatTimestampAge(metadata.creationTimestamp, now);
 }
 
-export function text(value: unknown): string {
+export function stringOrEmpty(value: unknown): string {
   return typeof value === 'string' ? value : '';
 }
 
-export function count(value: unknown): number {
+export function numberOrZero(value: unknown): number {
   return typeof value === 'number' ? value : 0;
 }
 
-export function strings(value: unknown): string[] {
-  return Array.isArray(value) ? value.map(text) : [];
+export function stringArrayOrEmpty(value: unknown): string[] {
+  return Array.isArray(value) ? value.map(stringOrEmpty) : [];
 }
 
-export function labelText(labels: unknown): string {
-  const pairs = isRecord(labels) ? Object.keys(labels).sort() : [];
-  if (!isRecord(labels) || pairs.length === 0) return NONE;
-  return pairs.map((key) => `${key}=${text(labels[key])}`).join();
+export function formatLabelsCell(labels: unknown): string {
+  const keys = isRecord(labels) ? Object.keys(labels).sort() : [];
+  if (!isRecord(labels) || keys.length === 0) return NONE_CELL;
+  return keys.map((key) => `${key}=${stringOrEmpty(labels[key])}`).join();
 }

@@ -1,59 +1,68 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { recordAt } from '../../json.ts';
-import { AGE, age, column, NAME, type Printers, strings, text, wide } from './table-printer.ts';
+import {
+  AGE_COLUMN,
+  formatObjectAge,
+  tableColumn,
+  NAME_COLUMN,
+  type TablePrintersByKind,
+  stringArrayOrEmpty,
+  stringOrEmpty,
+  wideTableColumn,
+} from './table-printer.ts';
 
 const UNSET = '<unset>';
 
-export const STORAGE_PRINTERS: Printers = {
+export const STORAGE_PRINTERS: TablePrintersByKind = {
   PersistentVolumeClaim: {
     columns: [
-      NAME,
-      column('Status'),
-      column('Volume'),
-      column('Capacity'),
-      column('Access Modes'),
-      column('StorageClass'),
-      column('VolumeAttributesClass'),
-      AGE,
-      wide('VolumeMode'),
+      NAME_COLUMN,
+      tableColumn('Status'),
+      tableColumn('Volume'),
+      tableColumn('Capacity'),
+      tableColumn('Access Modes'),
+      tableColumn('StorageClass'),
+      tableColumn('VolumeAttributesClass'),
+      AGE_COLUMN,
+      wideTableColumn('VolumeMode'),
     ],
-    cells: claimCells,
+    cells: pvcCells,
   },
   StorageClass: {
     columns: [
-      NAME,
-      column('Provisioner'),
-      column('ReclaimPolicy'),
-      column('VolumeBindingMode'),
-      column('AllowVolumeExpansion'),
-      AGE,
+      NAME_COLUMN,
+      tableColumn('Provisioner'),
+      tableColumn('ReclaimPolicy'),
+      tableColumn('VolumeBindingMode'),
+      tableColumn('AllowVolumeExpansion'),
+      AGE_COLUMN,
     ],
     cells: (object, now) => [
-      object.metadata.name + (isDefault(object) ? ' (default)' : ''),
-      text(object['provisioner']),
-      text(object['reclaimPolicy'] ?? 'Delete'),
-      text(object['volumeBindingMode'] ?? 'Immediate'),
+      object.metadata.name + (isDefaultStorageClass(object) ? ' (default)' : ''),
+      stringOrEmpty(object['provisioner']),
+      stringOrEmpty(object['reclaimPolicy'] ?? 'Delete'),
+      stringOrEmpty(object['volumeBindingMode'] ?? 'Immediate'),
       object['allowVolumeExpansion'] === true,
-      age(object, now),
+      formatObjectAge(object, now),
     ],
   },
 };
 
-function claimCells(object: KubeObject, now: number): unknown[] {
+function pvcCells(object: KubeObject, now: number): unknown[] {
   const spec = recordAt(object, 'spec');
   const status = recordAt(object, 'status');
-  const isBound = text(spec['volumeName']) !== '';
-  const phase = object.metadata.deletionTimestamp === undefined ? text(status['phase']) : 'Terminating';
+  const isBound = stringOrEmpty(spec['volumeName']) !== '';
+  const phase = object.metadata.deletionTimestamp === undefined ? stringOrEmpty(status['phase']) : 'Terminating';
   return [
     object.metadata.name,
     phase,
-    text(spec['volumeName']),
-    isBound ? text(recordAt(status, 'capacity')['storage']) || '0' : '',
-    isBound ? accessText(strings(status['accessModes'])) : '',
-    text(object.metadata.annotations?.['volume.beta.kubernetes.io/storage-class'] ?? spec['storageClassName']),
-    text(spec['volumeAttributesClassName']) || UNSET,
-    age(object, now),
-    text(spec['volumeMode']) || UNSET,
+    stringOrEmpty(spec['volumeName']),
+    isBound ? stringOrEmpty(recordAt(status, 'capacity')['storage']) || '0' : '',
+    isBound ? formatAccessModes(stringArrayOrEmpty(status['accessModes'])) : '',
+    stringOrEmpty(object.metadata.annotations?.['volume.beta.kubernetes.io/storage-class'] ?? spec['storageClassName']),
+    stringOrEmpty(spec['volumeAttributesClassName']) || UNSET,
+    formatObjectAge(object, now),
+    stringOrEmpty(spec['volumeMode']) || UNSET,
   ];
 }
 
@@ -64,14 +73,14 @@ const ACCESS_MODES: Readonly<Record<string, string>> = {
   ReadWriteOncePod: 'RWOP',
 };
 
-function accessText(modes: readonly string[]): string {
+function formatAccessModes(modes: readonly string[]): string {
   return Object.entries(ACCESS_MODES)
     .filter(([mode]) => modes.includes(mode))
     .map(([, short]) => short)
     .join();
 }
 
-function isDefault({ metadata }: KubeObject): boolean {
+function isDefaultStorageClass({ metadata }: KubeObject): boolean {
   return ['storageclass.kubernetes.io/is-default-class', 'storageclass.beta.kubernetes.io/is-default-class'].some(
     (annotation) => metadata.annotations?.[annotation] === 'true',
   );

@@ -1,55 +1,84 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { type JsonObject, recordAt, recordsAt } from '../../json.ts';
-import { humanDuration } from './duration.ts';
-import { AGE, age, column, count, NAME, NONE, type Printers, strings, text, wide } from './table-printer.ts';
+import { formatHumanDuration } from './duration.ts';
+import {
+  AGE_COLUMN,
+  formatObjectAge,
+  tableColumn,
+  numberOrZero,
+  NAME_COLUMN,
+  NONE_CELL,
+  type TablePrintersByKind,
+  stringArrayOrEmpty,
+  stringOrEmpty,
+  wideTableColumn,
+} from './table-printer.ts';
 
-const CONTAINERS = [wide('Containers'), wide('Images')];
+const CONTAINER_COLUMNS = [wideTableColumn('Containers'), wideTableColumn('Images')];
 
-export const WORKLOAD_PRINTERS: Printers = {
+export const WORKLOAD_PRINTERS: TablePrintersByKind = {
   Deployment: {
-    columns: [NAME, column('Ready'), column('Up-to-date'), column('Available'), AGE, ...CONTAINERS, wide('Selector')],
+    columns: [
+      NAME_COLUMN,
+      tableColumn('Ready'),
+      tableColumn('Up-to-date'),
+      tableColumn('Available'),
+      AGE_COLUMN,
+      ...CONTAINER_COLUMNS,
+      wideTableColumn('Selector'),
+    ],
     cells: (object, now) => {
       const { readyReplicas, updatedReplicas, availableReplicas } = recordAt(object, 'status');
-      const ready = `${count(readyReplicas)}/${wanted(object)}`;
-      const shown = [ready, count(updatedReplicas), count(availableReplicas), age(object, now)];
-      return [object.metadata.name, ...shown, ...containers(object), selectorText(object)];
+      const ready = `${numberOrZero(readyReplicas)}/${desiredReplicas(object)}`;
+      const statusCells = [
+        ready,
+        numberOrZero(updatedReplicas),
+        numberOrZero(availableReplicas),
+        formatObjectAge(object, now),
+      ];
+      return [object.metadata.name, ...statusCells, ...containerCells(object), selectorText(object)];
     },
   },
   StatefulSet: {
-    columns: [NAME, column('Ready'), AGE, ...CONTAINERS],
+    columns: [NAME_COLUMN, tableColumn('Ready'), AGE_COLUMN, ...CONTAINER_COLUMNS],
     cells: (object, now) => {
-      const ready = `${count(recordAt(object, 'status')['readyReplicas'])}/${wanted(object)}`;
-      return [object.metadata.name, ready, age(object, now), ...containers(object)];
+      const ready = `${numberOrZero(recordAt(object, 'status')['readyReplicas'])}/${desiredReplicas(object)}`;
+      return [object.metadata.name, ready, formatObjectAge(object, now), ...containerCells(object)];
     },
   },
   ReplicaSet: {
     columns: [
-      NAME,
-      column('Desired', 'integer'),
-      column('Current', 'integer'),
-      column('Ready', 'integer'),
-      AGE,
-      ...CONTAINERS,
-      wide('Selector'),
+      NAME_COLUMN,
+      tableColumn('Desired', 'integer'),
+      tableColumn('Current', 'integer'),
+      tableColumn('Ready', 'integer'),
+      AGE_COLUMN,
+      ...CONTAINER_COLUMNS,
+      wideTableColumn('Selector'),
     ],
     cells: (object, now) => {
       const { replicas, readyReplicas } = recordAt(object, 'status');
-      const shown = [wanted(object), count(replicas), count(readyReplicas), age(object, now)];
-      return [object.metadata.name, ...shown, ...containers(object), selectorText(object)];
+      const statusCells = [
+        desiredReplicas(object),
+        numberOrZero(replicas),
+        numberOrZero(readyReplicas),
+        formatObjectAge(object, now),
+      ];
+      return [object.metadata.name, ...statusCells, ...containerCells(object), selectorText(object)];
     },
   },
   DaemonSet: {
     columns: [
-      NAME,
-      column('Desired', 'integer'),
-      column('Current', 'integer'),
-      column('Ready', 'integer'),
-      column('Up-to-date', 'integer'),
-      column('Available', 'integer'),
-      column('Node Selector'),
-      AGE,
-      ...CONTAINERS,
-      wide('Selector'),
+      NAME_COLUMN,
+      tableColumn('Desired', 'integer'),
+      tableColumn('Current', 'integer'),
+      tableColumn('Ready', 'integer'),
+      tableColumn('Up-to-date', 'integer'),
+      tableColumn('Available', 'integer'),
+      tableColumn('Node Selector'),
+      AGE_COLUMN,
+      ...CONTAINER_COLUMNS,
+      wideTableColumn('Selector'),
     ],
     cells: (object, now) => {
       const status = recordAt(object, 'status');
@@ -59,62 +88,96 @@ export const WORKLOAD_PRINTERS: Printers = {
         'numberReady',
         'updatedNumberScheduled',
         'numberAvailable',
-      ].map((name) => count(status[name]));
-      const nodes = Object.entries(recordAt(object, 'spec', 'template', 'spec', 'nodeSelector'));
-      const selected = nodes.map(([key, value]) => `${key}=${text(value)}`).join() || NONE;
-      return [object.metadata.name, ...counts, selected, age(object, now), ...containers(object), selectorText(object)];
+      ].map((name) => numberOrZero(status[name]));
+      const nodeLabels = Object.entries(recordAt(object, 'spec', 'template', 'spec', 'nodeSelector'));
+      const nodeSelectorText = nodeLabels.map(([key, value]) => `${key}=${stringOrEmpty(value)}`).join() || NONE_CELL;
+      return [
+        object.metadata.name,
+        ...counts,
+        nodeSelectorText,
+        formatObjectAge(object, now),
+        ...containerCells(object),
+        selectorText(object),
+      ];
     },
   },
   PodDisruptionBudget: {
-    columns: [NAME, column('Min Available'), column('Max Unavailable'), column('Allowed Disruptions', 'integer'), AGE],
+    columns: [
+      NAME_COLUMN,
+      tableColumn('Min Available'),
+      tableColumn('Max Unavailable'),
+      tableColumn('Allowed Disruptions', 'integer'),
+      AGE_COLUMN,
+    ],
     cells: (object, now) => {
       const { minAvailable = 'N/A', maxUnavailable = 'N/A' } = recordAt(object, 'spec');
-      const allowed = count(recordAt(object, 'status')['disruptionsAllowed']);
-      return [object.metadata.name, String(minAvailable), String(maxUnavailable), allowed, age(object, now)];
+      const allowed = numberOrZero(recordAt(object, 'status')['disruptionsAllowed']);
+      return [
+        object.metadata.name,
+        String(minAvailable),
+        String(maxUnavailable),
+        allowed,
+        formatObjectAge(object, now),
+      ];
     },
   },
   Job: {
-    columns: [NAME, column('Status'), column('Completions'), column('Duration'), AGE, ...CONTAINERS, wide('Selector')],
+    columns: [
+      NAME_COLUMN,
+      tableColumn('Status'),
+      tableColumn('Completions'),
+      tableColumn('Duration'),
+      AGE_COLUMN,
+      ...CONTAINER_COLUMNS,
+      wideTableColumn('Selector'),
+    ],
     cells: (object, now) => {
-      const shown = [jobStatus(object), completions(object), jobDuration(object, now), age(object, now)];
-      return [object.metadata.name, ...shown, ...containers(object), selectorText(object)];
+      const statusCells = [
+        jobStatus(object),
+        completions(object),
+        jobDuration(object, now),
+        formatObjectAge(object, now),
+      ];
+      return [object.metadata.name, ...statusCells, ...containerCells(object), selectorText(object)];
     },
   },
 };
 
-function wanted(object: KubeObject): number {
-  return count(recordAt(object, 'spec')['replicas']);
+function desiredReplicas(object: KubeObject): number {
+  return numberOrZero(recordAt(object, 'spec')['replicas']);
 }
 
 /** The names and the images of the containers. */
-function containers(object: KubeObject): [string, string] {
+function containerCells(object: KubeObject): [string, string] {
   const all = recordsAt(object, 'spec', 'template', 'spec', 'containers');
-  return [all.map(({ name }) => text(name)).join(), all.map(({ image }) => text(image)).join()];
+  return [all.map(({ name }) => stringOrEmpty(name)).join(), all.map(({ image }) => stringOrEmpty(image)).join()];
 }
 
 function selectorText(object: KubeObject): string {
   const { selector } = recordAt(object, 'spec');
-  if (selector === undefined) return NONE;
+  if (selector === undefined) return NONE_CELL;
   const labels = Object.entries(recordAt(selector, 'matchLabels')).map(([key, value]) => ({ key, values: [value] }));
   const terms = [...labels.map((label) => ({ ...label, operator: 'In' })), ...recordsAt(selector, 'matchExpressions')];
-  return terms.sort(byKey).map(termText).join() || NONE;
+  return terms.sort(byKey).map(termText).join() || NONE_CELL;
 }
 
 function byKey(a: JsonObject, b: JsonObject): number {
-  return text(a['key']) < text(b['key']) ? -1 : 1;
+  return stringOrEmpty(a['key']) < stringOrEmpty(b['key']) ? -1 : 1;
 }
 
 function termText({ key, operator, values }: JsonObject): string {
-  const listed = strings(values).sort();
+  const sortedValues = stringArrayOrEmpty(values).sort();
   switch (operator) {
     case 'Exists':
-      return text(key);
+      return stringOrEmpty(key);
     case 'DoesNotExist':
-      return `!${text(key)}`;
+      return `!${stringOrEmpty(key)}`;
     case 'NotIn':
-      return `${text(key)} notin (${listed.join()})`;
+      return `${stringOrEmpty(key)} notin (${sortedValues.join()})`;
     default:
-      return listed.length === 1 ? `${text(key)}=${listed.join()}` : `${text(key)} in (${listed.join()})`;
+      return sortedValues.length === 1
+        ? `${stringOrEmpty(key)}=${sortedValues.join()}`
+        : `${stringOrEmpty(key)} in (${sortedValues.join()})`;
   }
 }
 
@@ -123,23 +186,23 @@ const JOB_STATES = ['Complete', 'Failed', 'Terminating', 'Suspended', 'FailureTa
 
 function jobStatus(job: KubeObject): string {
   const conditions = recordsAt(job, 'status', 'conditions');
-  const holds = (state: string): boolean =>
+  const isInState = (state: string): boolean =>
     state === 'Terminating'
       ? job.metadata.deletionTimestamp !== undefined
       : conditions.some(({ type, status }) => type === state && status === 'True');
-  return JOB_STATES.find(holds) ?? 'Running';
+  return JOB_STATES.find(isInState) ?? 'Running';
 }
 
 function completions(job: KubeObject): string {
   const { completions: needed, parallelism } = recordAt(job, 'spec');
-  const succeeded = count(recordAt(job, 'status')['succeeded']);
+  const succeeded = numberOrZero(recordAt(job, 'status')['succeeded']);
   if (typeof needed === 'number') return `${succeeded}/${needed}`;
-  return count(parallelism) > 1 ? `${succeeded}/1 of ${count(parallelism)}` : `${succeeded}/1`;
+  return numberOrZero(parallelism) > 1 ? `${succeeded}/1 of ${numberOrZero(parallelism)}` : `${succeeded}/1`;
 }
 
 function jobDuration(job: KubeObject, now: number): string {
   const { startTime, completionTime } = recordAt(job, 'status');
   if (typeof startTime !== 'string') return '';
   const end = typeof completionTime === 'string' ? Date.parse(completionTime) : now;
-  return humanDuration(end - Date.parse(startTime));
+  return formatHumanDuration(end - Date.parse(startTime));
 }

@@ -1,10 +1,10 @@
 import { apiVersionOf, type KubeObject } from '../../../kube/object.ts';
-import type { Served } from '../../store/registry.ts';
+import type { ServedResourceType } from '../../store/registry.ts';
 import { CORE_PRINTERS } from './table-core.ts';
-import { customPrinter } from './table-custom.ts';
+import { crdTablePrinter } from './table-custom.ts';
 import { NETWORK_PRINTERS } from './table-network.ts';
 import { POD_PRINTER } from './table-pod.ts';
-import { column, NAME, type Printer, type Printers } from './table-printer.ts';
+import { tableColumn, NAME_COLUMN, type TablePrinter, type TablePrintersByKind } from './table-printer.ts';
 import { STORAGE_PRINTERS } from './table-storage.ts';
 import { WORKLOAD_PRINTERS } from './table-workload.ts';
 
@@ -22,7 +22,11 @@ export interface TableOptions {
 }
 
 /** The `Table` of meta.k8s.io/v1 that kubectl prints: the same columns and cells as a real server's. */
-export function tableFor(served: Served, objects: readonly KubeObject[], options: TableOptions): object {
+export function buildKubectlTable(
+  served: ServedResourceType,
+  objects: readonly KubeObject[],
+  options: TableOptions,
+): object {
   const { columns, cells, conditions } = printerFor(served);
   return {
     kind: 'Table',
@@ -30,17 +34,17 @@ export function tableFor(served: Served, objects: readonly KubeObject[], options
     metadata: options.metadata,
     columnDefinitions: options.withoutColumns === true ? null : columns,
     rows: objects.map((object) => {
-      const notes = conditions?.(object) ?? [];
+      const rowConditions = conditions?.(object) ?? [];
       return {
         cells: cells(object, options.now),
-        ...(notes.length === 0 ? {} : { conditions: notes }),
-        object: carried(served, object, options.includeObject),
+        ...(rowConditions.length === 0 ? {} : { conditions: rowConditions }),
+        object: rowObject(served, object, options.includeObject),
       };
     }),
   };
 }
 
-const BUILTIN: Printers = {
+const BUILT_IN_PRINTERS: TablePrintersByKind = {
   ...CORE_PRINTERS,
   ...NETWORK_PRINTERS,
   ...STORAGE_PRINTERS,
@@ -49,17 +53,17 @@ const BUILTIN: Printers = {
 };
 
 /** For what has no columns of its own. */
-const PLAIN: Printer = {
-  columns: [NAME, column('Created At', 'date')],
+const DEFAULT_PRINTER: TablePrinter = {
+  columns: [NAME_COLUMN, tableColumn('Created At', 'date')],
   cells: ({ metadata }) => [metadata.name, metadata.creationTimestamp ?? null],
 };
 
-function printerFor(served: Served): Printer {
-  if (served.definition !== undefined) return customPrinter(served.definition);
-  return BUILTIN[served.type.kind] ?? PLAIN;
+function printerFor(served: ServedResourceType): TablePrinter {
+  if (served.definition !== undefined) return crdTablePrinter(served.definition);
+  return BUILT_IN_PRINTERS[served.type.kind] ?? DEFAULT_PRINTER;
 }
 
-function carried({ type }: Served, object: KubeObject, include: IncludeObject): object | null {
+function rowObject({ type }: ServedResourceType, object: KubeObject, include: IncludeObject): object | null {
   if (include === 'None') return null;
   if (include === 'Object') return { ...object, kind: type.kind, apiVersion: apiVersionOf(type) };
   return { kind: 'PartialObjectMetadata', apiVersion: 'meta.k8s.io/v1', metadata: object.metadata };
